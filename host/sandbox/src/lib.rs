@@ -1,7 +1,7 @@
 //! Runs untrusted WebAssembly job handlers.
 //!
-//! Each attempt gets a fresh instance, with [`Limits`] on time, fuel, memory and output, and access to nothing but its
-//! [`Grants`]. This crate is independent of the queue.
+//! Each attempt has [`Limits`] on time, fuel, memory and output, and access to nothing but its [`Grants`]. It gets a
+//! fresh instance, unless it asks for [`Reuse`]. This crate is independent of the queue.
 //!
 //! Start with [`Sandbox`]. To run a `.wasm` file, convert it with [`componentize`] and [`instrument`], compile it for
 //! [`Sandbox::engine`], and pass it to [`Sandbox::link`] to get a [`Plugin`]. [`Sandbox::run`] then takes a [`Call`]
@@ -21,11 +21,12 @@ mod limits;
 mod load;
 mod output;
 pub mod plugins;
+mod reuse;
 mod script;
 mod services;
 pub mod sys;
 
-pub use self::attempt::call::{Call, Kind};
+pub use self::attempt::call::{Call, Kind, Reuse};
 pub use self::attempt::outcome::{AttemptReport, GuestOutcome};
 pub use self::attempt_handle::{AttemptHandle, ClockPause, Line, Source};
 pub use self::command::Command;
@@ -51,6 +52,7 @@ pub use self::load::missing_imports::MissingImports;
 pub use self::load::options::{LoadOptions, UnknownImports};
 pub use self::load::plugin::{Interface, Plugin};
 pub use self::output::denials::table_of;
+pub use self::reuse::discard::Discard;
 pub use self::script::error::ScriptError;
 pub use self::script::language::{EngineSource, Language};
 pub use self::script::restore::Note;

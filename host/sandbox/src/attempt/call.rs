@@ -39,6 +39,17 @@ pub struct Call {
     pub trace_parent: Option<String>,
     /// How to run the guest if it is a program. Other guests fail if this has any [settings](Command::program_setting).
     pub command: Arc<Command>,
+    /// Which other attempts may use the same instance. `None` gives the attempt an instance of its own, and so does any
+    /// plugin that isn't a script.
+    pub reuse: Option<Reuse>,
+}
+
+/// Lets an attempt share its instance, one after another, with the attempts that have the same plugin, job type, limits,
+/// grants and group.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Reuse {
+    /// The job's group. Jobs without one share instances with each other.
+    pub group: Option<String>,
 }
 
 impl From<Call> for Job {

@@ -4,8 +4,8 @@
 //! the epoch callback. A call hook covers host calls. The hook runs before every import, so a new import can't omit it.
 //!
 //! The hook also runs before wasmtime's own helper functions. In wasmtime 48, compiled code ignores a failure of the
-//! helper `intern_func_ref_for_gc_heap`. The error is therefore kept in `Host::halt`, and raised at every checkpoint
-//! until the guest has stopped. No upstream report is known. `Host::halt` can go when an error from the hook always
+//! helper `intern_func_ref_for_gc_heap`. The error is therefore kept in `Attempt::halt`, and raised at every checkpoint
+//! until the guest has stopped. No upstream report is known. `Attempt::halt` can go when an error from the hook always
 //! traps.
 
 use std::future::poll_fn;
@@ -23,7 +23,6 @@ use super::state::Host;
 const CALLS_PER_MEASUREMENT: usize = 32;
 
 pub(super) fn install(store: &mut Store<Host>) {
-    store.set_epoch_deadline(1);
     store.epoch_deadline_callback(|mut store| {
         // A plain `Yield` is rescheduled immediately, which starves tokio's timers and sockets. `YieldCustom` is
         // wasmtime's answer to that, and is needed as long as `Yield` behaves this way:
@@ -44,20 +43,20 @@ enum Next {
 /// Enforces the limits on time and host memory, and any request to stop. It runs at every epoch tick and before every
 /// host call. Once it has failed, it fails every time with the same error.
 fn checkpoint(host: &mut Host) -> wasmtime::Result<Next> {
-    if let Some(halt) = host.halt {
+    if let Some(halt) = host.attempt.halt {
         return Err(halt.error());
     }
     match check(host) {
         Ok(next) => Ok(next),
         Err(halt) => {
-            host.halt = Some(halt);
+            host.attempt.halt = Some(halt);
             Err(halt.error())
         }
     }
 }
 
 fn check(host: &mut Host) -> Result<Next, Halt> {
-    let has_ticked = host.ticks.advance();
+    let has_ticked = host.attempt.ticks.advance();
     host.unmeasured_calls += 1;
     if has_ticked || host.unmeasured_calls >= CALLS_PER_MEASUREMENT + host.measured_handles {
         host.measure_memory().map_err(Halt::Memory)?;
@@ -66,12 +65,12 @@ fn check(host: &mut Host) -> Result<Next, Halt> {
         return Ok(Next::Continue);
     }
 
-    let handle = host.output.handle();
+    let handle = host.attempt.output.handle();
     handle.tick();
     if handle.is_stopped() {
         return Err(Halt::Interrupt(Interrupt::Stopped));
     }
-    if handle.is_overdue(host.deadline) {
+    if handle.is_overdue(host.attempt.deadline) {
         return Err(Halt::Interrupt(Interrupt::Deadline));
     }
     Ok(Next::Yield)
@@ -100,11 +99,11 @@ impl CallHookHandler<Host> for BeforeHostCall {
             next?;
             // If the attempt is dropped during the yield, wasmtime resumes the guest with an error, which compiled code
             // may ignore. Setting `halt` first makes the next checkpoint fail too.
-            store.data_mut().halt = Some(Halt::Interrupt(Interrupt::Stopped));
+            store.data_mut().attempt.halt = Some(Halt::Interrupt(Interrupt::Stopped));
             tokio::task::yield_now().await;
-            store.data_mut().halt = None;
+            store.data_mut().attempt.halt = None;
             // Skip the ticks that passed during the yield, so that the guest resumes with a new time slice.
-            store.data_mut().ticks.advance();
+            store.data_mut().attempt.ticks.advance();
             Ok(())
         })
     }

@@ -8,7 +8,7 @@ use wasmtime_wasi::{FsPerms, WasiCtxBuilder};
 use super::outcome::GuestOutcome;
 use crate::grants::DirGrant;
 use crate::imports::files::builtin::Builtin;
-use crate::imports::files::gate::FileGate;
+use crate::imports::files::gate::{FileGate, Inode};
 use crate::imports::files::system;
 use crate::limits::Limits;
 use crate::limits::host_shortage::is_shortage;
@@ -30,6 +30,8 @@ pub(super) async fn open_granted(
     let shared = Arc::clone(&files.shared);
     let opening = files.threads.run(move || {
         let mut disks = Vec::new();
+        // This comes first, so that a directory that is replaced in between counts as replaced.
+        let inodes = inodes(&granted);
         for dir in &granted {
             let failed = |error| {
                 cannot_open(&format!("the directory `{}` granted by `dirs` in jobq.toml", dir.host.display()), &error)
@@ -42,16 +44,30 @@ pub(super) async fn open_granted(
                 disks.push(disk);
             }
         }
-        Ok((wasi, disks, Builtin::beside(&granted), system::replaced_by(&granted)))
+        Ok((wasi, disks, inodes, Builtin::beside(&granted), system::replaced_by(&granted)))
     });
-    let (wasi, disks, builtin, replaced) = opening.await.map_err(failed).flatten()?;
+    let (wasi, disks, inodes, builtin, replaced) = opening.await.map_err(failed).flatten()?;
 
+    files.granted = inodes;
     files.builtin = builtin;
     files.replaced = replaced;
     if dirs.iter().any(|dir| dir.write) {
         files.allow_writes(limits, disks);
     }
     Ok(wasi)
+}
+
+/// Returns whether the paths of `dirs` still lead to the directories that a warm instance has open.
+pub(super) async fn are_unchanged(files: &FileGate, dirs: &[DirGrant]) -> bool {
+    if dirs.is_empty() {
+        return true;
+    }
+    let dirs = dirs.to_vec();
+    files.threads.run(move || inodes(&dirs)).await.is_ok_and(|inodes| inodes == files.granted)
+}
+
+fn inodes(dirs: &[DirGrant]) -> Vec<Inode> {
+    dirs.iter().filter_map(|dir| Inode::at(&dir.host).ok()).collect()
 }
 
 pub(super) fn cannot_open(what: &str, error: &wasmtime::Error) -> GuestOutcome {

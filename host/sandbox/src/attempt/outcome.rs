@@ -46,6 +46,8 @@ pub struct AttemptReport {
     pub fuel: Option<u64>,
     /// The peak of what counts against [`Limits::memory`], in bytes.
     pub peak_memory: u64,
+    /// Whether the attempt ran in an instance that an earlier attempt had used.
+    pub warm: bool,
 }
 
 /// How an attempt ended. None of these is a bug in the host: each is caused by a guest, its caller or a busy machine.

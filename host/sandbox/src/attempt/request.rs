@@ -56,7 +56,7 @@ pub(crate) async fn send(
     let (sender, receiver) = oneshot::channel();
     let request = store.data_mut().http().new_incoming_request(Scheme::Http, request(call)?)?;
     let response_out = store.data_mut().http().new_response_outparam(sender)?;
-    let max_body = store.data().limits.max_result;
+    let max_body = store.data().attempt.limits.max_result;
 
     let mut response = Err(NoResponse::NotSet);
     {

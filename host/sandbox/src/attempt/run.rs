@@ -1,29 +1,34 @@
-//! Runs one attempt: waits for a slot, builds the host's state, calls the guest, and reports the outcome.
+//! Runs one attempt: waits for a slot, finds or creates an instance, calls the guest, and reports the outcome.
 
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
 use wasmtime::Store;
-use wasmtime_wasi::WasiView as _;
+use wasmtime_wasi::{WasiCtxBuilder, WasiView as _};
 
 use super::call::Call;
 use super::halt::Interrupt;
 use super::outcome::{AttemptReport, EarlyReturn, EndedAttempt, GuestOutcome, GuestReturn};
-use super::state::{Host, Times};
+use super::state::{Attempt, Host, Times};
 use super::{checkpoint, dirs, trace, wasi};
 use crate::attempt_handle::AttemptHandle;
 use crate::command::Command;
+use crate::command::path::Destination;
 use crate::engine::Sandbox;
 use crate::grants::Grants;
 use crate::imports::config;
 use crate::imports::files::gate::FileGate;
-use crate::imports::http::max_request;
+use crate::imports::http::{HttpGate, max_request};
 use crate::imports::preview1::builtin_dirs::BuiltinDirs;
 use crate::limits::{COMPONENT_HANDLES_FACTOR, Limits, Metering};
 use crate::load::plugin::Plugin;
 use crate::output::Output;
+use crate::output::denials::Denials;
+use crate::output::sink::CurrentOutput;
 use crate::output::stdout_file::StdoutFile;
+use crate::reuse::discard::Discard;
+use crate::reuse::instance::{Instance, Key, Usage};
 use crate::services::follow_ups::FollowUpGate;
 use crate::services::step_gate::StepGate;
 use crate::services::{Services, follow_ups};
@@ -54,11 +59,19 @@ const LARGE_MEMORY: usize = 256 << 20;
 const UNFINISHED_WORK: &str = "the handler has returned, but work that it had started was still running at the time \
                                limit, and was stopped; await whatever the job needs";
 
+/// A store in which an attempt is about to start.
+struct Prepared {
+    store: Store<Host>,
+    stdout: Option<StdoutFile>,
+    /// Set if the store holds a warm instance.
+    usage: Option<Usage>,
+}
+
 impl Sandbox {
-    /// Runs one attempt on a fresh instance and reports how it ended. Waits for a free slot first; the clock starts
-    /// after that.
+    /// Runs one attempt and reports how it ended. Waits for a free slot first; the clock starts after that.
     ///
-    /// The guest runs inside this future and is gone when the future is dropped.
+    /// The attempt gets a fresh instance, unless [`Call::reuse`] is set. The guest runs only inside this future, and is
+    /// gone if the future is dropped before it ends.
     pub async fn run(
         &self,
         plugin: &Plugin,
@@ -72,57 +85,206 @@ impl Sandbox {
             handle.mark_cpu_bound();
             tokio::task::yield_now().await;
         }
-        let Some(_slot) = wait_for_slot(plugin, &handle).await else {
+        let Some(_permit) = wait_for_slot(plugin, &handle).await else {
             return AttemptReport::not_started(GuestOutcome::Stopped);
         };
+        let key = Key::of(plugin, &call, limits, grants);
+        let (slot, idle) = self.instances.occupy(key.as_ref());
         let _ticking = self.ticker.wake();
 
         let start = Instant::now();
-        let deadline = start + limits.timeout.min(MAX_TIMEOUT);
-        let output = Arc::new(Output::new(plugin.kind(), limits, grants.secrets.clone(), handle));
-        let (host, stdout) = match self.prepare(plugin, &mut call, limits, grants, &output, services, deadline).await {
+        let mut attempt = self.new_attempt(plugin, &call, limits, grants, handle, services, start);
+        attempt.is_reusable = key.is_some();
+        let Prepared { mut store, stdout, usage } = match self.prepare(plugin, &mut call, grants, attempt, idle).await {
             Ok(prepared) => prepared,
             Err(outcome) => return AttemptReport::not_started(outcome),
         };
+        let mut report = self.call(plugin, &mut store, call, grants, stdout, start).await;
+        report.warm = usage.is_some();
 
-        let mut store = new_store(plugin, host, limits);
+        let Some(key) = key else {
+            discard(store).await;
+            return report;
+        };
+        let usage = usage.unwrap_or_else(|| Usage::new(plugin.minimum_memory() as usize, start));
+        let mut instance = Instance::new(key, store, usage);
+        let verdict = match report.outcome {
+            GuestOutcome::Completed(_) => instance.finish_attempt().await,
+            _ => Err(Discard::NotCompleted),
+        };
+        match verdict {
+            Ok(()) => slot.keep(instance),
+            Err(reason) => {
+                self.instances.count(reason);
+                discard(instance.store).await;
+            }
+        }
+        report
+    }
+
+    #[expect(clippy::too_many_arguments, reason = "they are those of `run`, its only caller")]
+    fn new_attempt(
+        &self,
+        plugin: &Plugin,
+        call: &Call,
+        limits: &Limits,
+        grants: &Grants,
+        handle: Arc<AttemptHandle>,
+        services: Services,
+        start: Instant,
+    ) -> Attempt {
+        let deadline = start + limits.timeout.min(MAX_TIMEOUT);
+        let output = Arc::new(Output::new(plugin.kind(), limits, grants.secrets.clone(), handle));
+        let network = Arc::clone(&self.network);
+        let mut http = HttpGate::new(network, grants, limits, deadline, &call.job_type, Arc::clone(&output));
+        http.continue_trace(call.trace_parent.as_deref());
+        let started_at = SystemTime::now();
+        Attempt {
+            http,
+            denials: Denials::new(grants, plugin.kind()),
+            output,
+            follow_ups: FollowUpGate::new(call.job_type.clone(), grants, services.follow_ups),
+            steps: StepGate::new(services.steps, grants.secrets.clone()),
+            returned: None,
+            script_frames: String::new(),
+            times: Times { enqueued_at: call.enqueued_at, scheduled_at: call.scheduled_at, started_at },
+            limits: limits.clone(),
+            deadline,
+            is_reusable: false,
+            retirement: None,
+            ticks: self.ticker.subscribe(),
+            halt: None,
+        }
+    }
+
+    /// Hands `attempt` to the `idle` instance, or else to a new store.
+    async fn prepare(
+        &self,
+        plugin: &Plugin,
+        call: &mut Call,
+        grants: &Grants,
+        attempt: Attempt,
+        idle: Option<Instance>,
+    ) -> Result<Prepared, GuestOutcome> {
+        let mut wasi = wasi::builder(plugin.kind(), call, grants);
+        let destination = wasi::add_command(&mut wasi, plugin.kind(), call, grants).await?;
+
+        if let Some(Instance { mut store, usage, .. }) = idle {
+            let checking = dirs::are_unchanged(&store.data_mut().files, &grants.dirs);
+            if while_opening_dirs(&attempt.output, attempt.deadline, checking).await? {
+                store.data_mut().start_attempt(attempt, wasi);
+                return Ok(Prepared { store, stdout: None, usage: Some(usage) });
+            }
+            self.instances.count(Discard::Replaced);
+        }
+
+        let (host, stdout) = self.new_host(plugin, grants, attempt, wasi, destination).await?;
+        Ok(Prepared { store: new_store(plugin, host), stdout, usage: None })
+    }
+
+    /// Builds the host's side of a fresh instance, and opens its `stdout` file, if any.
+    async fn new_host(
+        &self,
+        plugin: &Plugin,
+        grants: &Grants,
+        attempt: Attempt,
+        mut wasi: WasiCtxBuilder,
+        destination: Option<Destination>,
+    ) -> Result<(Host, Option<StdoutFile>), GuestOutcome> {
+        let Attempt { output, limits, deadline, .. } = &attempt;
+        let job_type = attempt.follow_ups.job_type();
+        let stdio = CurrentOutput::new(Arc::clone(output));
+        wasi::add_stdio(&mut wasi, &stdio);
+
+        let mut files = FileGate::new(Arc::clone(&self.files));
+        let mut stdout = None;
+        if !grants.dirs.is_empty() {
+            let opening = Box::pin(async {
+                let mut wasi = dirs::open_granted(&mut files, wasi, job_type, &grants.dirs, limits).await?;
+                if let Some(destination) = destination {
+                    let file = StdoutFile::create(destination, &files, Arc::clone(output)).await?;
+                    wasi.stdout(stdout.insert(file).stream());
+                }
+                Ok::<_, GuestOutcome>(wasi)
+            });
+            wasi = while_opening_dirs(output, *deadline, opening).await??;
+        }
+
+        let placeholders = if plugin.is_core_module() { self.placeholders() } else { None };
+        let mut wasi = match placeholders {
+            Some(placeholders) => placeholders
+                .build(&mut wasi, &grants.dirs, files.builtin)
+                .map_err(|error| dirs::cannot_open("a built-in directory", &error))?,
+            None => wasi.build_p1(),
+        };
+        wasi.ctx().table.set_max_capacity(self.max_handles(limits));
+
+        let mut host = Host::new(attempt, wasi, stdio, files, Arc::clone(&self.network), grants);
+        if plugin.is_core_module() {
+            let builtin = placeholders.map(|_| host.files.builtin);
+            host.builtin_dirs = BuiltinDirs::assign(&grants.dirs, builtin, &mut host.files);
+        }
+        if plugin.imports().iter().any(|name| config::NAMES.contains(&name.as_str())) {
+            host.config = config::values(grants);
+        }
+        Ok((host, stdout))
+    }
+
+    /// Calls the guest, and does what remains to be done before its attempt has an outcome.
+    async fn call(
+        &self,
+        plugin: &Plugin,
+        store: &mut Store<Host>,
+        call: Call,
+        grants: &Grants,
+        stdout: Option<StdoutFile>,
+        start: Instant,
+    ) -> AttemptReport {
+        let output = Arc::clone(&store.data().attempt.output);
+        let deadline = store.data().attempt.deadline;
         let command = Arc::clone(&call.command);
+        start_metering(plugin, store);
+
         let result = {
-            let run = pin!(plugin.enter(&mut store, call, grants));
+            let run = pin!(plugin.enter(store, call, grants));
             match until(deadline + GRACE, output.handle(), run).await {
                 Ok(result) => result,
                 Err(interrupt) => Err(interrupt.into()),
             }
         };
-        let mut result = match store.data().halt {
+        let attempt = &mut store.data_mut().attempt;
+        let mut result = match attempt.halt {
             Some(halt) => Err(halt.overrule(result)),
             None => result.or_else(|error| error.downcast::<EarlyReturn>().map(GuestReturn::from)),
         };
 
         if result.is_ok()
-            && let Some(uploads) = store.data().http.finish_uploads()
+            && let Some(uploads) = attempt.http.finish_uploads()
             && let Err(interrupt) = until(deadline, output.handle(), Box::pin(uploads)).await
         {
             result = Err(interrupt.into());
         }
 
         if result.as_ref().is_err_and(|error| matches!(error.downcast_ref(), Some(Interrupt::Deadline)))
-            && let Some(returned) = store.data_mut().returned.take()
+            && let Some(returned) = attempt.returned.take()
         {
             output.log("warn", UNFINISHED_WORK.to_owned());
             result = Ok(GuestReturn::Handler(Ok(returned)));
+            // The job completes, but an instance that was interrupted can't be called again.
+            attempt.retirement = Some(Discard::OpenRequest);
         }
 
         let duration = start.elapsed();
         let frames = match (&result, plugin.language()) {
             (Ok(_), _) => String::new(),
-            (Err(error), Some(language)) => trace::script_frames(error, language, &store.data().script_frames),
+            (Err(error), Some(language)) => trace::script_frames(error, language, &attempt.script_frames),
             (Err(error), None) => trace::frames(error, plugin.debug_info(), output.handle()).await,
         };
-        let mut report = report(plugin, &command, duration, &store, self.max_handles(limits), result, &frames);
+        let handles = self.max_handles(&attempt.limits);
+        let mut report = report(plugin, &command, duration, store, handles, result, &frames);
 
         if matches!(report.outcome, GuestOutcome::Completed(_))
-            && let Err(outcome) = Box::pin(check_replay(&mut store.data_mut().steps, output.handle())).await
+            && let Err(outcome) = Box::pin(check_replay(&mut store.data_mut().attempt.steps, output.handle())).await
         {
             report.outcome = outcome;
         }
@@ -136,82 +298,31 @@ impl Sandbox {
             };
             report.duration = start.elapsed();
         }
-
-        if let Some(removal) = store.data_mut().files.remove_tmp() {
-            drop(store);
-            _ = tokio::time::timeout(TMP_REMOVAL, removal).await;
-        }
         report
-    }
-
-    /// Builds the host's side of an attempt, and opens its `stdout` file, if any.
-    #[expect(clippy::too_many_arguments, reason = "they are those of `run`, its only caller")]
-    async fn prepare(
-        &self,
-        plugin: &Plugin,
-        call: &mut Call,
-        limits: &Limits,
-        grants: &Grants,
-        output: &Arc<Output>,
-        services: Services,
-        deadline: Instant,
-    ) -> Result<(Host, Option<StdoutFile>), GuestOutcome> {
-        let mut wasi = wasi::builder(plugin.kind(), call, grants, output);
-        let destination = wasi::add_command(&mut wasi, plugin.kind(), call, grants).await?;
-
-        let mut files = FileGate::new(Arc::clone(&self.files));
-        let mut stdout = None;
-        if !grants.dirs.is_empty() {
-            let opening = Box::pin(async {
-                let mut wasi = dirs::open_granted(&mut files, wasi, &call.job_type, &grants.dirs, limits).await?;
-                if let Some(destination) = destination {
-                    let file = StdoutFile::create(destination, &files, Arc::clone(output)).await?;
-                    wasi.stdout(stdout.insert(file).stream());
-                }
-                Ok::<_, GuestOutcome>(wasi)
-            });
-            wasi = match until(deadline, output.handle(), opening).await {
-                Ok(opened) => opened?,
-                Err(interrupt) => {
-                    return Err(interrupt.while_waiting_for_files("opening the directories granted by `dirs`"));
-                }
-            };
-        }
-
-        let placeholders = if plugin.is_core_module() { self.placeholders() } else { None };
-        let mut wasi = match placeholders {
-            Some(placeholders) => placeholders
-                .build(&mut wasi, &grants.dirs, files.builtin)
-                .map_err(|error| dirs::cannot_open("a built-in directory", &error))?,
-            None => wasi.build_p1(),
-        };
-        wasi.ctx().table.set_max_capacity(self.max_handles(limits));
-
-        let follow_ups = FollowUpGate::new(call.job_type.clone(), grants, services.follow_ups);
-        let steps = StepGate::new(services.steps, grants.secrets.clone());
-        let times =
-            Times { enqueued_at: call.enqueued_at, scheduled_at: call.scheduled_at, started_at: SystemTime::now() };
-        let network = Arc::clone(&self.network);
-        let ticks = self.ticker.subscribe();
-        let output = Arc::clone(output);
-        let kind = plugin.kind();
-        let mut host =
-            Host::new(wasi, files, network, limits, grants, kind, output, follow_ups, steps, times, deadline, ticks);
-        host.http.continue_trace(call.trace_parent.as_deref());
-
-        if plugin.is_core_module() {
-            let builtin = placeholders.map(|_| host.files.builtin);
-            host.builtin_dirs = BuiltinDirs::assign(&grants.dirs, builtin, &mut host.files);
-        }
-        if plugin.imports().iter().any(|name| config::NAMES.contains(&name.as_str())) {
-            host.config = config::values(grants);
-        }
-        Ok((host, stdout))
     }
 
     fn max_handles(&self, limits: &Limits) -> usize {
         self.handles.min(limits.max_handles)
     }
+}
+
+/// Drops an instance, and waits for its `/tmp` to be removed.
+async fn discard(mut store: Store<Host>) {
+    if let Some(removal) = store.data_mut().files.remove_tmp() {
+        drop(store);
+        _ = tokio::time::timeout(TMP_REMOVAL, removal).await;
+    }
+}
+
+/// Runs `work` on the granted directories, whose file system may hang, within the attempt's time limit.
+async fn while_opening_dirs<T>(
+    output: &Output,
+    deadline: Instant,
+    work: impl Future<Output = T>,
+) -> Result<T, GuestOutcome> {
+    let interrupted =
+        |interrupt: Interrupt| interrupt.while_waiting_for_files("opening the directories granted by `dirs`");
+    until(deadline, output.handle(), work).await.map_err(interrupted)
 }
 
 /// Checks that a handler that has returned has reached every recorded step. This may have to load the steps first.
@@ -257,20 +368,28 @@ async fn until<T>(deadline: Instant, handle: &AttemptHandle, work: impl Future<O
     }
 }
 
-fn new_store(plugin: &Plugin, host: Host, limits: &Limits) -> Store<Host> {
+fn new_store(plugin: &Plugin, host: Host) -> Store<Host> {
+    let max_copy = max_copy(plugin, &host.attempt.limits);
+    let max_handles = host.attempt.limits.max_handles.saturating_mul(COMPONENT_HANDLES_FACTOR);
     let mut store = Store::new(plugin.engine(), host);
     store.limiter(|host| &mut host.memory);
     if plugin.language().is_some() {
         store.data_mut().memory.trap_on_refusal();
     }
-    store.set_hostcall_fuel(max_copy(plugin, limits));
-    store.set_max_component_handles(limits.max_handles.saturating_mul(COMPONENT_HANDLES_FACTOR));
-    if plugin.metering() == Metering::Fuel {
-        // Setting fuel fails only on an engine that doesn't count fuel, which the condition rules out.
-        _ = store.set_fuel(limits.fuel.unwrap_or(u64::MAX));
-    }
+    store.set_hostcall_fuel(max_copy);
+    store.set_max_component_handles(max_handles);
     checkpoint::install(&mut store);
     store
+}
+
+/// Gives the attempt its fuel and its first time slice.
+fn start_metering(plugin: &Plugin, store: &mut Store<Host>) {
+    if plugin.metering() == Metering::Fuel {
+        let fuel = store.data().attempt.limits.fuel;
+        // Setting fuel fails only on an engine that doesn't count fuel, which the condition rules out.
+        _ = store.set_fuel(fuel.unwrap_or(u64::MAX));
+    }
+    store.set_epoch_deadline(1);
 }
 
 /// Returns how many bytes one call may copy into the host before the guest traps.
@@ -298,14 +417,13 @@ fn report(
     frames: &str,
 ) -> AttemptReport {
     let host = store.data();
-    let limits = &host.limits;
-    let output = &host.output;
+    let Attempt { limits, output, follow_ups, denials, http, .. } = &host.attempt;
     let is_fuel_known = !result.as_ref().is_err_and(Interrupt::hit_computation);
     let fuel = if is_fuel_known { fuel_used(store, limits) } else { None };
 
     let kind = plugin.kind();
-    let job_type = host.follow_ups.job_type();
-    let is_deployed = host.denials.is_deployed;
+    let job_type = follow_ups.job_type();
+    let is_deployed = denials.is_deployed;
     let max_copy = store.hostcall_fuel();
     let outcome = EndedAttempt {
         kind,
@@ -324,11 +442,11 @@ fn report(
     output.finish();
     let failed = !matches!(outcome, GuestOutcome::Completed(_) | GuestOutcome::Snoozed(_) | GuestOutcome::Stopped);
     if matches!(outcome, GuestOutcome::TimedOut(_)) {
-        host.http.log_open_requests();
+        http.log_open_requests();
         host.sockets.log_open_connections();
     }
-    host.denials.log(host.follow_ups.job_type(), failed, output);
-    AttemptReport { outcome, duration, fuel, peak_memory: host.memory.peak() }
+    denials.log(job_type, failed, output);
+    AttemptReport { outcome, duration, fuel, peak_memory: host.memory.peak(), warm: false }
 }
 
 fn fuel_used(store: &Store<Host>, limits: &Limits) -> Option<u64> {
@@ -337,6 +455,6 @@ fn fuel_used(store: &Store<Host>, limits: &Limits) -> Option<u64> {
 
 impl AttemptReport {
     fn not_started(outcome: GuestOutcome) -> Self {
-        Self { outcome, duration: Duration::ZERO, fuel: None, peak_memory: 0 }
+        Self { outcome, duration: Duration::ZERO, fuel: None, peak_memory: 0, warm: false }
     }
 }

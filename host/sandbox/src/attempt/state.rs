@@ -1,4 +1,4 @@
-//! The state that the host keeps for one running guest: the data of its store.
+//! The state that the host keeps for one guest: the data of its store.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,12 +7,14 @@ use std::time::{Instant, SystemTime};
 use wasmtime_wasi::filesystem::WasiFilesystemCtxView;
 use wasmtime_wasi::p1::WasiP1Ctx;
 use wasmtime_wasi::sockets::WasiSocketsCtxView;
-use wasmtime_wasi::{WasiCtxView, WasiView};
+use wasmtime_wasi::{WasiCtxBuilder, WasiCtxView, WasiView};
 use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
 
-use super::call::Kind;
 use super::halt::Halt;
+use super::wasi;
+use crate::bindings::exports::jobq::handler::handler;
 use crate::engine::ticker::Ticks;
+use crate::grants::secrets::Secrets;
 use crate::grants::{DirGrant, Grants};
 use crate::imports::files::descriptor::Files;
 use crate::imports::files::gate::FileGate;
@@ -25,18 +27,23 @@ use crate::limits::Limits;
 use crate::limits::memory::{HostMemoryExceeded, Memory};
 use crate::output::Output;
 use crate::output::denials::Denials;
+use crate::output::sink::CurrentOutput;
+use crate::reuse::discard::Discard;
 use crate::script::source::Source;
 use crate::services::follow_ups::FollowUpGate;
+use crate::services::memory_steps::MemorySteps;
 use crate::services::step_gate::StepGate;
 
-/// The host's side of one attempt.
+/// The host's side of one instance. Everything but [`attempt`](Self::attempt) lasts as long as the instance does.
 pub(crate) struct Host {
-    /// The attempt's outgoing HTTP requests. This field is declared before `wasi` so that it is dropped first, which
-    /// aborts uploads before their handles are dropped.
-    pub(crate) http: HttpGate,
+    /// This field is declared before `wasi` so that it is dropped first, which aborts uploads before their handles are
+    /// dropped.
+    pub(crate) attempt: Attempt,
     /// The context and the handles of WASI 0.2, and the file descriptors of preview 1.
     wasi: WasiP1Ctx,
     http_ctx: WasiHttpCtx,
+    /// Where the guest's open stdout and stderr streams write.
+    stdio: CurrentOutput,
     pub(crate) sockets: SocketGate,
     pub(crate) files: FileGate,
     pub(crate) dirs: Vec<DirGrant>,
@@ -45,8 +52,20 @@ pub(crate) struct Host {
     pub(crate) builtin_dirs: BuiltinDirs,
     /// The values of `wasi:config`. Empty unless the guest imports it.
     pub(crate) config: BTreeMap<String, String>,
-    pub(crate) denials: Denials,
     pub(crate) memory: Memory,
+    pub(crate) script_source: Source,
+    /// The `handle` function of a script, once its engine has been instantiated.
+    pub(crate) script_handler: Option<handler::Guest>,
+    /// The number of host calls since memory was last measured.
+    pub(super) unmeasured_calls: usize,
+    /// The number of handles that the last measurement of memory found.
+    pub(super) measured_handles: usize,
+}
+
+/// The host's side of one attempt. An instance that is reused gets a new one.
+pub(crate) struct Attempt {
+    pub(crate) http: HttpGate,
+    pub(crate) denials: Denials,
     pub(crate) output: Arc<Output>,
     pub(crate) follow_ups: FollowUpGate,
     pub(crate) steps: StepGate,
@@ -54,19 +73,18 @@ pub(crate) struct Host {
     pub(crate) returned: Option<String>,
     /// The frames that the engine of a script last reported.
     pub(crate) script_frames: String,
-    pub(crate) script_source: Source,
     pub(crate) times: Times,
     pub(crate) limits: Limits,
     /// When the attempt reaches its time limit.
     pub(crate) deadline: Instant,
+    /// Whether the instance may serve another attempt.
+    pub(crate) is_reusable: bool,
+    /// Why the engine has asked for its instance to be discarded, if it has.
+    pub(crate) retirement: Option<Discard>,
     pub(super) ticks: Ticks,
     /// Why the guest must end, once a check of its limits in `checkpoint.rs` has failed. Every later check fails for
     /// the same reason.
     pub(super) halt: Option<Halt>,
-    /// The number of host calls since memory was last measured.
-    pub(super) unmeasured_calls: usize,
-    /// The number of handles that the last measurement of memory found.
-    pub(super) measured_handles: usize,
 }
 
 /// The wall-clock times that a guest can read through the `context` interface.
@@ -77,55 +95,60 @@ pub(crate) struct Times {
 }
 
 impl Host {
-    #[expect(clippy::too_many_arguments, reason = "each is a part of the state, and there is one caller")]
     pub(crate) fn new(
+        attempt: Attempt,
         wasi: WasiP1Ctx,
+        stdio: CurrentOutput,
         files: FileGate,
         network: Arc<Network>,
-        limits: &Limits,
         grants: &Grants,
-        kind: Kind,
-        output: Arc<Output>,
-        follow_ups: FollowUpGate,
-        steps: StepGate,
-        times: Times,
-        deadline: Instant,
-        ticks: Ticks,
     ) -> Self {
-        let sockets = SocketGate::new(Arc::clone(&network), grants, limits, follow_ups.job_type(), Arc::clone(&output));
+        let output = Arc::clone(&attempt.output);
+        let sockets = SocketGate::new(network, grants, &attempt.limits, attempt.follow_ups.job_type(), output);
+        let memory = Memory::new(&attempt.limits);
         Self {
+            attempt,
             wasi,
             http_ctx: HttpGate::context(),
+            stdio,
             sockets,
-            http: HttpGate::new(network, grants, limits, deadline, follow_ups.job_type(), Arc::clone(&output)),
             files,
             dirs: grants.dirs.clone(),
             tmp: None,
             builtin_dirs: BuiltinDirs::default(),
             config: BTreeMap::new(),
-            denials: Denials::new(grants, kind),
-            memory: Memory::new(limits),
-            output,
-            follow_ups,
-            steps,
-            returned: None,
-            script_frames: String::new(),
+            memory,
             script_source: Source::default(),
-            times,
-            limits: limits.clone(),
-            deadline,
-            ticks,
-            halt: None,
+            script_handler: None,
             unmeasured_calls: 0,
             measured_handles: 0,
         }
+    }
+
+    /// Hands a warm instance to its next attempt, which has the same limits and grants. `wasi` has that attempt's
+    /// environment variables.
+    pub(super) fn start_attempt(&mut self, attempt: Attempt, mut wasi: WasiCtxBuilder) {
+        self.stdio.set(Arc::clone(&attempt.output));
+        wasi::add_stdio(&mut wasi, &self.stdio);
+        std::mem::swap(self.wasi.ctx().ctx.cli(), wasi.build().cli());
+
+        self.sockets.start_attempt(Arc::clone(&attempt.output));
+        self.files.start_attempt();
+        self.memory.start_attempt();
+        self.attempt = attempt;
+    }
+
+    /// Drops the caller's services, which an idle instance would otherwise keep alive.
+    pub(crate) fn release_services(&mut self) {
+        self.attempt.follow_ups.close();
+        self.attempt.steps = StepGate::new(Arc::new(MemorySteps::default()), Secrets::default());
     }
 
     /// Counts what the host now holds for the guest against its memory limit.
     pub(super) fn measure_memory(&mut self) -> Result<(), HostMemoryExceeded> {
         self.unmeasured_calls = 0;
         self.measured_handles = self.wasi.ctx().table.iter_mut().count();
-        let bytes = host_memory::estimate(self.wasi.ctx().table, self.http.open_requests());
+        let bytes = host_memory::estimate(self.wasi.ctx().table, self.attempt.http.open_requests());
         self.memory.set_host_bytes(bytes)
     }
 
@@ -133,7 +156,7 @@ impl Host {
         let WasiCtxView { ctx, table } = self.wasi.ctx();
         let inner = WasiFilesystemCtxView { ctx: ctx.filesystem(), table };
         let gate = &mut self.files;
-        let denials = &mut self.denials;
+        let denials = &mut self.attempt.denials;
         let tmp = &mut self.tmp;
         Files {
             inner,
@@ -141,8 +164,8 @@ impl Host {
             dirs: &self.dirs,
             denials,
             tmp,
-            job_type: self.follow_ups.job_type(),
-            limits: &self.limits,
+            job_type: self.attempt.follow_ups.job_type(),
+            limits: &self.attempt.limits,
         }
     }
 
@@ -165,6 +188,6 @@ impl WasiView for Host {
 
 impl WasiHttpView for Host {
     fn http(&mut self) -> WasiHttpCtxView<'_> {
-        WasiHttpCtxView { ctx: &mut self.http_ctx, table: self.wasi.ctx().table, hooks: &mut self.http }
+        WasiHttpCtxView { ctx: &mut self.http_ctx, table: self.wasi.ctx().table, hooks: &mut self.attempt.http }
     }
 }

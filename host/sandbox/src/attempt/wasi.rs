@@ -12,9 +12,8 @@ use crate::command::Invocation;
 use crate::command::path::Destination;
 use crate::grants::Grants;
 use crate::imports::files::zones::ZONEINFO;
-use crate::output::Output;
 use crate::output::denials::table_of;
-use crate::output::sink::Sink;
+use crate::output::sink::{CurrentOutput, Sink};
 
 /// The most bytes of payload that are read on the attempt's own thread to expand a command.
 const MAX_INLINE_EXPANSION: usize = 64 << 10;
@@ -28,12 +27,10 @@ const TRACE_VARIABLE: &str = "TRACEPARENT";
 /// The environment variable that tells a Go program where the time zones are. Under WASI, Go has no default for it.
 const ZONES_VARIABLE: &str = "ZONEINFO";
 
-/// Returns a context with the granted environment, no network, and stdout and stderr going to `output`.
-pub(crate) fn builder(kind: Kind, call: &Call, grants: &Grants, output: &Arc<Output>) -> WasiCtxBuilder {
+/// Returns a context with the granted environment, and no network.
+pub(crate) fn builder(kind: Kind, call: &Call, grants: &Grants) -> WasiCtxBuilder {
     let mut wasi = WasiCtxBuilder::new();
     wasi.allow_tcp(false).allow_udp(false);
-    wasi.stdout(Sink { output: Arc::clone(output), source: Source::Stdout });
-    wasi.stderr(Sink { output: Arc::clone(output), source: Source::Stderr });
 
     if let Some(trace_parent) = &call.trace_parent
         && !grants.env.contains_key(TRACE_VARIABLE)
@@ -58,6 +55,12 @@ pub(crate) fn builder(kind: Kind, call: &Call, grants: &Grants, output: &Arc<Out
         }
     }
     wasi
+}
+
+/// Sends the guest's stdout and stderr to `output`.
+pub(super) fn add_stdio(wasi: &mut WasiCtxBuilder, output: &CurrentOutput) {
+    wasi.stdout(Sink { output: output.clone(), source: Source::Stdout });
+    wasi.stderr(Sink { output: output.clone(), source: Source::Stderr });
 }
 
 /// Gives a program its arguments and stdin, taking the payload out of `call`. Returns its `stdout` file, if any.

@@ -5,6 +5,7 @@ pub(crate) mod crash_handler;
 pub(crate) mod error;
 pub(crate) mod ticker;
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
@@ -23,6 +24,8 @@ use crate::imports::files::tmp::TmpDirs;
 use crate::imports::network::{Network, NetworkOptions};
 use crate::imports::preview1::builtin_dirs::Placeholders;
 use crate::limits::{Limits, Metering};
+use crate::reuse::discard::Discard;
+use crate::reuse::pool::Pool;
 use crate::script::engine::ScriptEngine;
 use crate::script::shared::SharedEngines;
 use crate::sys::EmptyDir;
@@ -61,7 +64,8 @@ const RESIDENT_STACK: usize = 64 << 10;
 /// The capacity and features of a [`Sandbox`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SandboxOptions {
-    /// The number of concurrent guests per engine. Others wait for a slot. Default 1.
+    /// The number of concurrent guests per engine. Others wait for a slot. An idle instance has a slot until an
+    /// attempt needs it. Default 1.
     pub slots: u32,
     /// The largest memory limit of any job type, in bytes. Default: that of [`Limits`].
     pub max_memory: usize,
@@ -83,6 +87,8 @@ impl Default for SandboxOptions {
 /// Runs guests under limits, in a fixed number of slots. Create one per process, and share it in an [`Arc`].
 pub struct Sandbox {
     options: SandboxOptions,
+    /// The idle instances of both engines.
+    pub(crate) instances: Pool,
     pub(crate) ticker: Ticker,
     /// The most handles (files, streams, timers) that one guest may have open. It is derived from the process's limit
     /// on file descriptors, divided among the slots.
@@ -128,6 +134,7 @@ impl Sandbox {
         _ = std::thread::Builder::new().name("jobq-sweep".into()).spawn(move || sweeping.tmp_dirs.sweep());
         Ok(Self {
             options: SandboxOptions { slots, max_memory: options.max_memory.min(LARGEST_MEMORY), ..options },
+            instances: Pool::new(slots),
             ticker: Ticker::start().map_err(EngineError::Ticker)?,
             handles: limits::handles_per_guest(slots),
             network: Arc::new(Network::new(NetworkOptions::default())),
@@ -155,6 +162,11 @@ impl Sandbox {
     /// Returns the sandbox's options, with `slots` and `max_memory` clamped to the supported range.
     pub fn options(&self) -> &SandboxOptions {
         &self.options
+    }
+
+    /// Returns how many instances that were meant to be [reused](crate::Reuse) have been dropped, by reason.
+    pub fn discards(&self) -> BTreeMap<Discard, u64> {
+        self.instances.discards()
     }
 
     /// Returns the engine to compile for.

@@ -54,7 +54,7 @@ fn handle(
         http.table.delete(Resource::<RequestOptions>::new_own(handle))?;
     }
 
-    let refused = store.data_mut().http.take_refused();
+    let refused = store.data_mut().attempt.http.take_refused();
     let response = match sent {
         Ok(response) => response,
         Err(error) => return Ok((Err(error.downcast()?),)),

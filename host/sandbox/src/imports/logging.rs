@@ -41,6 +41,6 @@ fn log(store: StoreContextMut<'_, Host>, (level, context, message): (Level, Stri
         Level::Warn => "warn",
         Level::Error | Level::Critical => "error",
     };
-    store.data().output.log(level, if context.is_empty() { message } else { format!("{context}: {message}") });
+    store.data().attempt.output.log(level, if context.is_empty() { message } else { format!("{context}: {message}") });
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Tracks the open connections of one attempt, to limit their number and to name them if the attempt times out.
+//! Tracks the open connections of one guest, to limit their number and to name them if an attempt times out.
 
 use std::fmt::Display;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The memory limit of one attempt: its memories and tables, and what the host holds on its behalf.
+//! The memory limit of one instance: its memories and tables, and what the host holds on its behalf.
 
 use bytesize::ByteSize;
 use thiserror::Error;
@@ -70,6 +70,13 @@ impl Memory {
         }
     }
 
+    /// Starts to measure the next attempt of the instance.
+    pub(crate) fn start_attempt(&mut self) {
+        self.peak = self.used;
+        self.refused = None;
+        self.refused_by_host = None;
+    }
+
     /// Makes the guest trap when it reaches the limit. An interpreter would turn the refusal into an exception, and a
     /// script that catches all errors could then complete with a part of its work missing.
     pub(crate) fn trap_on_refusal(&mut self) {
@@ -92,7 +99,12 @@ impl Memory {
         Ok(())
     }
 
-    /// Returns the most bytes that the guest used at once.
+    /// Returns the bytes that count against the limit now.
+    pub(crate) fn used(&self) -> usize {
+        self.used
+    }
+
+    /// Returns the most bytes that the guest used at once in this attempt.
     pub(crate) fn peak(&self) -> u64 {
         self.peak as u64
     }

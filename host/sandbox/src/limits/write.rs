@@ -54,6 +54,11 @@ impl WriteBudget {
         Self { max_write, remaining: AtomicU64::new(max_write), reserve, disks: Mutex::default(), threads }
     }
 
+    /// Returns the budget to `max_write`, for the next attempt of an instance.
+    pub(crate) fn refill(&self) {
+        self.remaining.store(self.max_write, Relaxed);
+    }
+
     /// Counts further writes against `disk` too.
     pub(crate) fn add_disk(&self, disk: Arc<Disk>) {
         let mut disks = self.disks.lock();

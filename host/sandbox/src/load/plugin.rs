@@ -1,7 +1,7 @@
 //! A handler or program that has been checked and linked: what it imports, and how to enter it.
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use tokio::sync::Semaphore;
 use wasmtime::component::Component;
@@ -62,6 +62,11 @@ pub(crate) enum Entry {
 impl Plugin {
     pub(crate) fn new(linked: Linked) -> Self {
         Self(Arc::new(linked))
+    }
+
+    /// Returns a reference that identifies the plugin without keeping it loaded.
+    pub(crate) fn downgrade(&self) -> Weak<Linked> {
+        Arc::downgrade(&self.0)
     }
 
     pub(crate) fn linked(&self) -> &Linked {
@@ -175,8 +180,8 @@ impl Plugin {
                 instance.jobq_handler_handler().call_handle(store, &Job::from(call)).await.map(GuestReturn::Handler)
             }
             Entry::Script(script) => {
-                let instance = script.instantiate(store, grants).await?;
-                instance.jobq_handler_handler().call_handle(store, &Job::from(call)).await.map(GuestReturn::Handler)
+                let handler = script.handler(store, grants).await?;
+                handler.call_handle(store, &Job::from(call)).await.map(GuestReturn::Handler)
             }
             Entry::Http(handler) => Box::pin(request::send(handler, store, call)).await.map(GuestReturn::Http),
             Entry::Program(program) => {

@@ -7,6 +7,7 @@ use std::task::{Context, Poll};
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use parking_lot::Mutex;
 use tokio::io::AsyncWrite;
 use wasmtime_wasi::cli::{IsTerminal, StdoutStream};
 use wasmtime_wasi::p2::{OutputStream, Pollable, StreamResult};
@@ -17,10 +18,28 @@ use crate::attempt_handle::Source;
 /// The number of bytes that a guest may pass in one write.
 const CHUNK: usize = 64 << 10;
 
+/// The [`Output`] of an instance's current attempt. A guest's streams stay open when the instance is reused.
+#[derive(Clone)]
+pub(crate) struct CurrentOutput(Arc<Mutex<Arc<Output>>>);
+
+impl CurrentOutput {
+    pub(crate) fn new(output: Arc<Output>) -> Self {
+        Self(Arc::new(Mutex::new(output)))
+    }
+
+    pub(crate) fn set(&self, output: Arc<Output>) {
+        *self.0.lock() = output;
+    }
+
+    fn write(&self, source: Source, bytes: &[u8]) {
+        self.0.lock().write(source, bytes);
+    }
+}
+
 /// A guest's stdout or stderr, which forwards everything to the attempt's [`Output`].
 #[derive(Clone)]
 pub(crate) struct Sink {
-    pub(crate) output: Arc<Output>,
+    pub(crate) output: CurrentOutput,
     pub(crate) source: Source,
 }
 

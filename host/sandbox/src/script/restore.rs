@@ -12,6 +12,7 @@ use super::snapshot::Snapshot;
 use super::source::Source;
 use super::variables::Variables;
 use crate::attempt::state::Host;
+use crate::bindings::exports::jobq::handler::handler;
 use crate::bindings::{JobHandler, JobHandlerIndices};
 use crate::grants::Grants;
 
@@ -75,8 +76,18 @@ impl Script {
         self.runtime.linked.component()
     }
 
+    /// Returns the script's `handle` function. Unless `store` is warm, this instantiates the engine in it.
+    pub(crate) async fn handler(&self, store: &mut Store<Host>, grants: &Grants) -> wasmtime::Result<handler::Guest> {
+        if let Some(handler) = &store.data().script_handler {
+            return Ok(handler.clone());
+        }
+        let handler = self.instantiate(store, grants).await?.jobq_handler_handler().clone();
+        store.data_mut().script_handler = Some(handler.clone());
+        Ok(handler)
+    }
+
     /// Creates an instance of the engine that handles jobs with this script.
-    pub(crate) async fn instantiate(&self, store: &mut Store<Host>, grants: &Grants) -> wasmtime::Result<JobHandler> {
+    async fn instantiate(&self, store: &mut Store<Host>, grants: &Grants) -> wasmtime::Result<JobHandler> {
         let Runtime { language, linked, handler, exports } = &self.runtime;
         store.data_mut().script_source = self.source.clone();
         let instance = linked.instantiate_async(&mut *store).await?;

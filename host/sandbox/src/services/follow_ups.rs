@@ -76,14 +76,20 @@ pub trait FollowUps: Send + Sync {
 pub(crate) struct FollowUpGate {
     job_type: String,
     secrets: Secrets,
-    accepted: Arc<dyn FollowUps>,
+    /// `None` once the attempt has ended.
+    accepted: Option<Arc<dyn FollowUps>>,
     bytes: usize,
 }
 
 impl FollowUpGate {
     pub(crate) fn new(job_type: String, grants: &Grants, accepted: Arc<dyn FollowUps>) -> Self {
         let secrets = grants.secrets.clone();
-        Self { job_type, secrets, accepted, bytes: 0 }
+        Self { job_type, secrets, accepted: Some(accepted), bytes: 0 }
+    }
+
+    /// Drops the service, so that no further job is accepted.
+    pub(crate) fn close(&mut self) {
+        self.accepted = None;
     }
 
     /// The type of the guest's own job.
@@ -114,7 +120,9 @@ impl FollowUpGate {
             )));
         }
 
-        let id = self.accepted.enqueue(job, owner).await?;
+        let accepted =
+            self.accepted.as_ref().ok_or_else(|| FollowUpError::Denied("the attempt has ended".to_owned()))?;
+        let id = accepted.enqueue(job, owner).await?;
         self.bytes += bytes;
         Ok(id)
     }

@@ -111,6 +111,7 @@ pub(super) fn call(payload: &str) -> Call {
         scheduled_at: UNIX_EPOCH + Duration::from_millis(1_700_000_000_456),
         trace_parent: None,
         command: Default::default(),
+        reuse: None,
     }
 }
 

@@ -1,7 +1,9 @@
-//! The file system state of one attempt, shared by WASI 0.2 and preview 1.
+//! The file system state of one instance, shared by WASI 0.2 and preview 1.
 
 use std::collections::BTreeMap;
 use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 use std::sync::Arc;
 
 use thiserror::Error;
@@ -47,12 +49,29 @@ pub(crate) struct FileGate {
     pub(crate) builtin: Builtin,
     /// The paths of the system files that a grant replaces.
     pub(crate) replaced: Vec<&'static str>,
+    /// What the paths of the granted directories led to when they were opened.
+    pub(crate) granted: Vec<Inode>,
     /// The write budget, or `None` while the guest has no writable directory.
     budget: Option<Arc<WriteBudget>>,
     /// What the guest has open, by WASI 0.2 handle or preview 1 descriptor.
     open: BTreeMap<u32, OpenFile>,
     /// The attempt's `/tmp`, or `None` until the guest uses it.
     tmp: Option<TmpDir>,
+}
+
+/// Identifies a directory on the host, whatever its path.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Inode {
+    device: u64,
+    number: u64,
+}
+
+impl Inode {
+    /// Follows symbolic links. This may block on the file system.
+    pub(crate) fn at(path: &Path) -> io::Result<Self> {
+        let metadata = path.metadata()?;
+        Ok(Self { device: metadata.dev(), number: metadata.ino() })
+    }
 }
 
 /// What the gate knows about an open file or directory.
@@ -63,6 +82,7 @@ struct OpenFile {
     /// The meter that charges for writes to it. `None` if it can't use any disk space.
     meter: Option<Arc<FileMeter>>,
     is_device: bool,
+    is_preopened: bool,
     last_stream: LastStream,
 }
 
@@ -74,10 +94,33 @@ impl FileGate {
             threads: FileThreads::default(),
             builtin: Builtin::ALL,
             replaced: Vec::new(),
+            granted: Vec::new(),
             budget: None,
             open: BTreeMap::new(),
             tmp: None,
         }
+    }
+
+    /// Gives the next attempt of the instance its own `max_write`.
+    pub(crate) fn start_attempt(&mut self) {
+        if let Some(budget) = &self.budget {
+            budget.refill();
+        }
+    }
+
+    /// Returns whether the guest has anything open but devices and the directories that it was given.
+    pub(crate) fn has_open_file(&self) -> bool {
+        // A stream can outlive its descriptor. One that writes has a meter, which refers to the budget.
+        let has_writer = self.budget.as_ref().is_some_and(|budget| Arc::strong_count(budget) > 1);
+        has_writer || self.open.values().any(|file| !file.is_preopened && !file.is_device)
+    }
+
+    /// Returns whether `/tmp` has no entry. A library may create the directory merely by looking for a file in it.
+    pub(crate) async fn is_tmp_empty(&self) -> bool {
+        let Some(tmp) = &self.tmp else { return true };
+        let path = tmp.path.clone();
+        let is_empty = move || path.read_dir().is_ok_and(|mut entries| entries.next().is_none());
+        self.threads.run(is_empty).await.unwrap_or(false)
     }
 
     /// Makes this attempt's file calls run on the thread pool that belongs to `job_type`. Call it before opening a
@@ -145,7 +188,7 @@ impl FileGate {
 
     /// Records that `fd` is a preopened directory.
     pub(crate) fn mounted(&mut self, fd: u32, dir: OpenDir) {
-        self.open.insert(fd, OpenFile { dir: Some(dir), ..OpenFile::default() });
+        self.open.insert(fd, OpenFile { dir: Some(dir), is_preopened: true, ..OpenFile::default() });
     }
 
     /// Records that `fd` was opened through the directory `parent`, and has `size` bytes.

@@ -21,51 +21,51 @@ impl Log for Host {
             Level::Warn => "warn",
             Level::Error => "error",
         };
-        self.output.log(level, message);
+        self.attempt.output.log(level, message);
         Ok(())
     }
 }
 
 impl Context for Host {
     fn remaining_ms(&mut self) -> wasmtime::Result<u64> {
-        Ok(millis(self.output.handle().remaining(self.deadline)))
+        Ok(millis(self.attempt.output.handle().remaining(self.attempt.deadline)))
     }
 
     fn is_cancelled(&mut self) -> wasmtime::Result<bool> {
-        Ok(self.output.handle().is_cancelled())
+        Ok(self.attempt.output.handle().is_cancelled())
     }
 
     fn progress(&mut self, percent: u8, message: String) -> wasmtime::Result<()> {
-        self.output.progress(percent, message);
+        self.attempt.output.progress(percent, message);
         Ok(())
     }
 
     fn enqueued_at_ms(&mut self) -> wasmtime::Result<u64> {
-        Ok(unix_millis(self.times.enqueued_at))
+        Ok(unix_millis(self.attempt.times.enqueued_at))
     }
 
     fn scheduled_at_ms(&mut self) -> wasmtime::Result<u64> {
-        Ok(unix_millis(self.times.scheduled_at))
+        Ok(unix_millis(self.attempt.times.scheduled_at))
     }
 
     fn started_at_ms(&mut self) -> wasmtime::Result<u64> {
-        Ok(unix_millis(self.times.started_at))
+        Ok(unix_millis(self.attempt.times.started_at))
     }
 
     fn timeout_ms(&mut self) -> wasmtime::Result<u64> {
-        Ok(millis(self.limits.timeout))
+        Ok(millis(self.attempt.limits.timeout))
     }
 
     fn memory_limit(&mut self) -> wasmtime::Result<u64> {
-        Ok(self.limits.memory as u64)
+        Ok(self.attempt.limits.memory as u64)
     }
 
     fn fuel_limit(&mut self) -> wasmtime::Result<Option<u64>> {
-        Ok(self.limits.fuel)
+        Ok(self.attempt.limits.fuel)
     }
 
     fn returned(&mut self, result: String) -> wasmtime::Result<()> {
-        self.returned = Some(result);
+        self.attempt.returned = Some(result);
         Ok(())
     }
 }
@@ -102,11 +102,11 @@ impl Host {
     ) -> wasmtime::Result<Result<String, EnqueueError>> {
         let NewJob { job_type, payload, priority, delay_ms, max_attempts, unique_key } = job;
         let job = FollowUp { job_type, payload, priority, delay_ms, max_attempts, unique_key, options };
-        match self.follow_ups.enqueue(job, owner).await {
+        match self.attempt.follow_ups.enqueue(job, owner).await {
             Ok(id) => Ok(Ok(id)),
             Err(FollowUpError::Invalid(reason)) => Ok(Err(EnqueueError::Invalid(reason))),
             Err(FollowUpError::Denied(reason)) => {
-                self.denials.deny_follow_up(&reason);
+                self.attempt.denials.deny_follow_up(&reason);
                 Ok(Err(EnqueueError::Denied(reason)))
             }
             Err(FollowUpError::TooMany(reason)) => Err(EarlyReturn(JobError::Fatal(reason)).into()),

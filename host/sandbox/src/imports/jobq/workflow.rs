@@ -13,11 +13,11 @@ use crate::services::waits::{AwaitedJob, FinalStatus, FirstWait, WaitOutcome};
 impl wit::Host for Host {
     async fn begin(&mut self, name: String, parent: Option<String>, once: bool) -> wasmtime::Result<wit::StepState> {
         let step = Begin { name: &name, parent: parent.as_deref(), is_once: once };
-        Ok(self.steps.begin(step).await?.into())
+        Ok(self.attempt.steps.begin(step).await?.into())
     }
 
     async fn finish(&mut self, name: String, value: Vec<u8>) -> wasmtime::Result<()> {
-        Ok(self.steps.finish(&name, value).await?)
+        Ok(self.attempt.steps.finish(&name, value).await?)
     }
 
     async fn fail(
@@ -27,20 +27,20 @@ impl wit::Host for Host {
         retry: wit::Retry,
         tries: Option<u32>,
     ) -> wasmtime::Result<Option<wit::Failure>> {
-        let stored = self.steps.fail(&name, failure.into(), retry.into(), tries).await?;
+        let stored = self.attempt.steps.fail(&name, failure.into(), retry.into(), tries).await?;
         Ok(stored.map(wit::Failure::from))
     }
 
     async fn history(&mut self) -> wasmtime::Result<Vec<String>> {
-        Ok(self.steps.history().await?)
+        Ok(self.attempt.steps.history().await?)
     }
 
     async fn reach(&mut self, names: Vec<String>) -> wasmtime::Result<()> {
-        Ok(self.steps.reach(&names).await?)
+        Ok(self.attempt.steps.reach(&names).await?)
     }
 
     async fn patched(&mut self, id: String, parent: Option<String>) -> wasmtime::Result<bool> {
-        Ok(self.steps.patched(&id, parent.as_deref()).await?)
+        Ok(self.attempt.steps.patched(&id, parent.as_deref()).await?)
     }
 
     async fn abort(&mut self, message: String) -> wasmtime::Result<()> {
@@ -49,15 +49,15 @@ impl wit::Host for Host {
 
     async fn wait_for_first(&mut self, waits: Vec<wit::Wait>) -> wasmtime::Result<wit::FirstWait> {
         let waits: Vec<Wait> = waits.into_iter().map(Wait::from).collect();
-        let delay = match self.steps.wait(&waits, WaitMode::Suspend).await? {
+        let delay = match self.attempt.steps.wait(&waits, WaitMode::Suspend).await? {
             Waited::Done(first) => return Ok(first.into()),
             Waited::Suspend(delay) => delay,
         };
         if let Some(index) = shortest_sleep(&waits)
-            && self.steps.skip_sleep(&waits[index].name).await?
+            && self.attempt.steps.skip_sleep(&waits[index].name).await?
         {
             let left = jobq_duration::format(delay);
-            self.output.log("info", format!("skipped the remaining {left} of sleep `{}`", waits[index].name));
+            self.attempt.output.log("info", format!("skipped the remaining {left} of sleep `{}`", waits[index].name));
             return Ok(FirstWait { index, outcome: WaitOutcome::Elapsed }.into());
         }
         Err(EarlyReturn(JobError::Snooze(super::millis(delay))).into())
@@ -65,7 +65,7 @@ impl wit::Host for Host {
 
     async fn poll_waits(&mut self, waits: Vec<wit::Wait>) -> wasmtime::Result<wit::Polled> {
         let waits: Vec<Wait> = waits.into_iter().map(Wait::from).collect();
-        Ok(match self.steps.wait(&waits, WaitMode::Poll).await? {
+        Ok(match self.attempt.steps.wait(&waits, WaitMode::Poll).await? {
             Waited::Done(first) => wit::Polled::Over(first.into()),
             Waited::Suspend(delay) => wit::Polled::Pending(super::millis(delay)),
         })

@@ -122,7 +122,7 @@ fn read_lossy(memory: &GuestMemory<'_>, text: GuestPtr<str>) -> String {
 /// Fails if `path` is too long, or has more than `max_depth` levels.
 fn check_size(host: &mut Host, memory: &GuestMemory<'_>, path: GuestPtr<str>, max_depth: usize) -> Result<(), Error> {
     if is_too_long(&memory.as_cow(path.as_bytes())?, max_depth) {
-        host.denials.deny_long_path();
+        host.attempt.denials.deny_long_path();
         return Err(Errno::Nametoolong.into());
     }
     Ok(())
@@ -173,14 +173,14 @@ impl<'a> FileCall<'a> {
             Effect::Symlink { target } => check_size(host, memory, target, MAX_LINK_DEPTH)?,
             Effect::Renumber { from, to } => occupy_target(host.preview1(), from, to).await?,
             Effect::SetTimes { fd } if host.files.is_device(fd) => return Err(Errno::Perm.into()),
-            Effect::List { fd } if host.builtin_dirs.is_root(fd) => host.denials.deny_path(Access::List, "."),
+            Effect::List { fd } if host.builtin_dirs.is_root(fd) => host.attempt.denials.deny_path(Access::List, "."),
             _ => {}
         }
 
         for path in self.paths {
             check_size(host, memory, path.text, MAX_DEPTH)?;
             if host.builtin_dirs.is_root(path.dir) {
-                host.denials.deny_path(self.effect.access(), &read_lossy(memory, path.text));
+                host.attempt.denials.deny_path(self.effect.access(), &read_lossy(memory, path.text));
                 return Err(Errno::Noent.into());
             }
             if let Effect::Open { follow, .. } = self.effect {
@@ -189,7 +189,7 @@ impl<'a> FileCall<'a> {
         }
 
         self.charge = self.charge(host, memory)?;
-        let max_copy = if self.paths.is_empty() { host.limits.memory } else { MAX_PATH };
+        let max_copy = if self.paths.is_empty() { host.attempt.limits.memory } else { MAX_PATH };
         host.preview1().set_hostcall_fuel(max_copy);
         Ok(())
     }
@@ -218,7 +218,7 @@ impl<'a> FileCall<'a> {
         let texts: Vec<String> = self.paths.iter().map(|path| read_lossy(memory, path.text)).collect();
         let dirs = self.paths.iter().map(|path| host.files.dir(path.dir));
         let paths: Vec<_> = dirs.zip(&texts).filter_map(|(dir, text)| Some((dir?, text.as_str()))).collect();
-        host.denials.deny_call(self.effect.access(), &paths);
+        host.attempt.denials.deny_call(self.effect.access(), &paths);
     }
 
     /// Updates the denials, meters and descriptors after the call has returned `errno`.
@@ -285,7 +285,7 @@ async fn size_before_open(
         Err(error) => return Err(error),
     };
     if !matches!(stat.filetype, Filetype::RegularFile | Filetype::Directory | Filetype::SymbolicLink) {
-        host.denials.deny_special_file(&read_lossy(memory, path.text));
+        host.attempt.denials.deny_special_file(&read_lossy(memory, path.text));
         return Err(Errno::Perm.into());
     }
     Ok(Some(stat.size))

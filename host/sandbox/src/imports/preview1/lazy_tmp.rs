@@ -10,7 +10,7 @@ pub(super) async fn prepare(host: &mut Host, fd: u32) -> wasmtime::Result<()> {
     if !host.builtin_dirs.take_unused_tmp(fd) {
         return Ok(());
     }
-    let tmp = host.files.create_tmp(host.follow_ups.job_type(), &host.limits).await?;
+    let tmp = host.files.create_tmp(host.attempt.follow_ups.job_type(), &host.attempt.limits).await?;
     let placeholder = preopen::find(host.preview1(), fd, TMP)?;
     preopen::replace(host.preview1(), &placeholder, &tmp);
     Ok(())

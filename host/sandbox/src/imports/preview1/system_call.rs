@@ -25,7 +25,7 @@ pub(super) async fn call(
 ) -> Result<(), Error> {
     let mount = host.files.dir(dir).ok_or(Errno::Badf)?.mount.clone();
     let named = preopen::find(host.preview1(), dir, &mount).map_err(Error::trap)?;
-    let real = host.files.open_system_dir(host.follow_ups.job_type(), file).await;
+    let real = host.files.open_system_dir(host.attempt.follow_ups.job_type(), file).await;
     let real = real.map_err(|error| Error::trap(error.into()))?;
 
     let threads = host.files.threads.clone();

@@ -35,7 +35,7 @@ pub(super) async fn connect(
     match shared.network.secure(Protocol::Other, &peer.host, tcp, end).await {
         Ok(stream) => Ok(Connection::new(Transport::Tls(Box::new(stream)), peer, shared, open)),
         Err(failure) => {
-            shared.warnings.add(failure.about(&peer));
+            shared.warnings().add(failure.about(&peer));
             match failure {
                 TlsFailure::Timeout => Err(ErrorCode::Timeout),
                 _ => Err(ErrorCode::ConnectionAborted),

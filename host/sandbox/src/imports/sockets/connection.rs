@@ -98,6 +98,12 @@ impl Connection {
         self.transport.peer_certificate()
     }
 
+    /// Whether both directions are open, and have no bytes in transit.
+    pub(super) fn is_idle(&mut self) -> bool {
+        let has_news = self.poll_received(&mut no_wait()).is_ready();
+        !has_news && self.unsent.is_empty() && matches!(self.sending, Direction::Open)
+    }
+
     /// Whether this connection has these two ends. The socket is asked each time, because the system may give the ends
     /// of a broken connection to a new one.
     pub(super) fn is_between(&self, local_port: u16, remote: SocketAddr) -> bool {

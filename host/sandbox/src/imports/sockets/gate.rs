@@ -1,9 +1,10 @@
-//! What the sockets of one attempt share: its grants, its limits, and the warnings in its log.
+//! What the sockets of one instance share: its grants, and the limits and the log of its current attempt.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use arc_swap::ArcSwap;
 use bytesize::ByteSize;
 use wasmtime_wasi::p2::bindings::sockets::network::ErrorCode;
 
@@ -19,21 +20,22 @@ use crate::output::warnings::Warnings;
 /// The maximum number of connections that an attempt may start in total, including those that have closed.
 const MAX_CONNECTIONS: usize = 1_000;
 
-/// The maximum number of open connections per attempt. Each is a file descriptor.
+/// The maximum number of open connections per instance. Each is a file descriptor.
 const MAX_OPEN: usize = 64;
 
-/// Admits the connections of one attempt, or denies them and logs why.
+/// Admits the connections of one instance, or denies them and logs why.
 pub(crate) struct SocketGate {
     pub(super) policy: TcpPolicy,
     pub(super) shared: Arc<Shared>,
     open: Arc<OpenConnections>,
+    /// The number of connections that the current attempt has started.
     opened: usize,
 }
 
-/// The state that an attempt's connections and lookups share while they run.
+/// The state that an instance's connections and lookups share while they run.
 pub(super) struct Shared {
     pub(super) network: Arc<Network>,
-    pub(super) warnings: Warnings,
+    warnings: ArcSwap<Warnings>,
     max_transfer: usize,
     transferred: AtomicUsize,
 }
@@ -48,7 +50,7 @@ impl SocketGate {
     ) -> Self {
         let shared = Shared {
             network,
-            warnings: Warnings::new(output),
+            warnings: ArcSwap::from_pointee(Warnings::new(output)),
             max_transfer: limits.max_transfer,
             transferred: AtomicUsize::new(0),
         };
@@ -56,17 +58,24 @@ impl SocketGate {
         Self { policy, shared: Arc::new(shared), open: Arc::default(), opened: 0 }
     }
 
+    /// Gives the next attempt its own limits and log. Connections that are still open count as open.
+    pub(crate) fn start_attempt(&mut self, output: Arc<Output>) {
+        self.opened = 0;
+        self.shared.transferred.store(0, Ordering::Relaxed);
+        self.shared.warnings.store(Arc::new(Warnings::new(output)));
+    }
+
     /// Logs the connections that are still open. Call it when the attempt has timed out, because they may be the
     /// reason.
     pub(crate) fn log_open_connections(&self) {
         if let Some(names) = self.open.names(None) {
-            self.shared.warnings.add(format!("TCP connections still open at the time limit: {names}"));
+            self.shared.warnings().add(format!("TCP connections still open at the time limit: {names}"));
         }
     }
 
     /// Logs why something is denied, and returns the error for the guest.
     pub(super) fn deny(&self, reason: &str) -> ErrorCode {
-        self.shared.warnings.deny(reason);
+        self.shared.warnings().deny(reason);
         ErrorCode::AccessDenied
     }
 
@@ -79,7 +88,7 @@ impl SocketGate {
         }
 
         let too_many = |limit: String| {
-            self.shared.warnings.deny(format!("denied a connection to {peer}: one attempt may {limit}"));
+            self.shared.warnings().deny(format!("denied a connection to {peer}: one attempt may {limit}"));
             ErrorCode::NewSocketLimit
         };
         if self.opened == MAX_CONNECTIONS {
@@ -94,13 +103,18 @@ impl SocketGate {
 }
 
 impl Shared {
+    /// Returns the warnings of the current attempt.
+    pub(super) fn warnings(&self) -> Arc<Warnings> {
+        self.warnings.load_full()
+    }
+
     /// Counts bytes that were received or are about to be sent. Returns `false` once the total exceeds `max_transfer`.
     pub(super) fn count_transfer(&self, bytes: usize) -> bool {
         let before = self.transferred.fetch_add(bytes, Ordering::Relaxed);
         let fits = before.saturating_add(bytes) <= self.max_transfer;
         if !fits {
             let limit = ByteSize::b(self.max_transfer as u64);
-            self.warnings.add(format!(
+            self.warnings().add(format!(
                 "the TCP connections of this attempt have transferred more than `max_transfer` allows ({limit})"
             ));
         }

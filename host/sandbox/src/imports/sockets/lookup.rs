@@ -1,5 +1,6 @@
 //! `wasi:sockets/ip-name-lookup`: resolves granted names.
 
+use std::any::Any;
 use std::future::poll_fn;
 use std::io;
 use std::net::IpAddr;
@@ -81,7 +82,7 @@ fn permitted(name: &Host, found: &io::Result<Vec<IpAddr>>, gate: &mut SocketGate
 }
 
 fn unresolvable(name: &Host, reason: &str, gate: &SocketGate) -> ErrorCode {
-    gate.shared.warnings.add(format!("cannot resolve {name}: {reason}"));
+    gate.shared.warnings().add(format!("cannot resolve {name}: {reason}"));
     ErrorCode::NameUnresolvable
 }
 
@@ -90,6 +91,11 @@ impl Pollable for Lookup {
     async fn ready(&mut self) {
         poll_fn(|context| self.poll(context)).await;
     }
+}
+
+/// Returns whether an entry of the resource table is a lookup that has no answer yet.
+pub(super) fn is_running(resource: &dyn Any) -> bool {
+    matches!(resource.downcast_ref(), Some(Lookup::Running(..)))
 }
 
 /// Converts a handle from the type in wasmtime-wasi's bindings to [`Lookup`], which is what the table contains.

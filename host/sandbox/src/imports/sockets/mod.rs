@@ -31,6 +31,13 @@ pub(crate) struct Sockets<'a> {
     pub(crate) gate: &'a mut SocketGate,
 }
 
+impl Sockets<'_> {
+    /// Returns whether every connection is open and idle, and none is being made.
+    pub(crate) fn are_idle(&mut self) -> bool {
+        !self.inner.table.iter_mut().any(|resource| socket::is_busy(resource) || lookup::is_running(resource))
+    }
+}
+
 /// Gives the linker access to [`Sockets`].
 struct HasSockets;
 

@@ -12,7 +12,7 @@ use crate::output::denials::{place_of, private_address};
 /// memory.
 const MAX_FOUND: usize = 256;
 
-/// The TCP grants of one attempt, and the addresses that the granted host names have resolved to so far. The methods'
+/// The TCP grants of one instance, and the addresses that the granted host names have resolved to so far. The methods'
 /// errors are messages for the attempt's log.
 pub(super) struct TcpPolicy {
     granted: Vec<TcpGrant>,

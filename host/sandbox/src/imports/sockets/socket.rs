@@ -110,6 +110,16 @@ pub(in crate::imports) fn connection_of(resource: &dyn Any) -> Option<&Arc<Mutex
     }
 }
 
+/// Returns whether an entry of the resource table is a socket that is connecting, has bytes in transit, or has closed.
+pub(super) fn is_busy(resource: &dyn Any) -> bool {
+    let Some(socket) = resource.downcast_ref::<Socket>() else { return false };
+    match &socket.state {
+        State::New | State::Failed => false,
+        State::Connecting(_) | State::Ended(_) => true,
+        State::Connected(connection) => !connection.lock().is_idle(),
+    }
+}
+
 type This = Resource<TcpSocket>;
 
 /// Converts a handle from the type in wasmtime-wasi's bindings to [`Socket`], which is what the table contains.
