@@ -50,7 +50,7 @@ function generated(name) {
   if (name.endsWith('_native')) {
     return `module.exports = require('./runtime/node/upstream-natives.js').natives['${name.slice(UPSTREAM_PREFIX.length)}']`
   }
-  if (name === '#native') return 'export const { attempt, http, interpreter, intl, io, sockets, upstream, workflow } = native'
+  if (name === '#native') return 'export const { attempt, http, interpreter, intl, io, reuse, sockets, upstream, workflow } = native'
   if (name === '#implementations') return implementations()
   if (name === '#node-exports') return json(nodeExports())
   if (name === '#methods') return json(METHODS)

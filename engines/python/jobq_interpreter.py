@@ -21,6 +21,7 @@ from wit_world.imports import (  # noqa: F401 - the bindings can only be importe
     outgoing_handler,
     poll,
     queue,
+    reuse,
     scratch,
     source,
     streams,

@@ -6,6 +6,7 @@ wit_bindgen::generate!({
         package jobq:javascript;
 
         world javascript {
+            import jobq:engine/reuse;
             import jobq:engine/source;
             import jobq:engine/trace;
             import jobq:handler/context@0.1.1;

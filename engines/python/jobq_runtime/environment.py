@@ -80,6 +80,15 @@ def complete() -> None:
             set_variable(name, value)
 
 
+def renew_trace() -> None:
+    """Replaces the only variable that differs between the attempts of one instance."""
+    value = dict(environment.get_environment()).get(TRACE_VARIABLE)
+    if value is None:
+        os.environ.pop(TRACE_VARIABLE, None)
+    else:
+        os.environ[TRACE_VARIABLE] = value
+
+
 def set_variable(name: str, value: str) -> None:
     """Also updates what a new process would derive from the variable."""
     os.environ[name] = value

@@ -15,15 +15,20 @@ from jobq.workflow.workflow import Workflow
 from . import futures, stored_steps
 from .net import connection, http_connection
 
-# The loop of an async handler. It is never closed or freed, which would only report its remaining tasks as errors.
+# The loop of an async handler. All attempts of an instance share it, because pools and locks are bound to one loop. It
+# is never closed or freed, which would only report its remaining tasks as errors.
 loop: asyncio.AbstractEventLoop | None = None
 
 
 def run(handling: Awaitable[Any], workflow: Workflow) -> Any:
     """Returns the result once the handler and its running steps have ended."""
     global loop
-    loop = asyncio.new_event_loop()
+    if loop is None:
+        loop = asyncio.new_event_loop()
     asyncio.set_event_loop(loop)
+    if loop._scheduled:
+        # In a process that had kept running, the timers of earlier jobs would have fired by now.
+        loop.run_until_complete(run_ready_callbacks())
     try:
         return loop.run_until_complete(workflow.run(lambda: handling))
     except BaseException as error:
@@ -35,9 +40,14 @@ def run(handling: Awaitable[Any], workflow: Workflow) -> Any:
 
 
 def finish() -> None:
-    """Finishes the ready callbacks and HTTP requests of a handler that has returned, and cancels its other tasks."""
+    """Finishes the ready callbacks and HTTP requests of a handler that has returned."""
     if loop is not None:
         loop.run_until_complete(drain())
+
+
+def cancel() -> None:
+    """Cancels the tasks that remain, in an instance that gets no further attempt."""
+    if loop is not None:
         loop.run_until_complete(cancel_tasks())
 
 

@@ -10,6 +10,7 @@ from weakref import WeakSet
 from jobq.workflow import leftovers
 from jobq.workflow.step import Try, current_try
 
+from . import left_over
 from .files.archive import is_library
 
 # The functions that pass the exception of a task, or of a thread pool, on to a future of their own.
@@ -24,6 +25,9 @@ watched: WeakSet[asyncio.Future[Any]] = WeakSet()
 
 # Those of each try, so that the end of one doesn't have to search the futures of a thousand others.
 watched_by_try: dict[Try, WeakSet[asyncio.Future[Any]]] = {}
+
+# Those that earlier attempts have left running, and that their work has created since.
+earlier: WeakSet[asyncio.Future[Any]] = WeakSet()
 
 # The exceptions of callbacks and of futures that have been freed, each with the try that it belongs to.
 reported: list[tuple[BaseException, Try | None]] = []
@@ -45,7 +49,21 @@ def raise_unnoticed(run: Try | None = None) -> None:
             raise leftovers.exception_of(future)
 
 
+def end_attempt() -> None:
+    """Reports the futures of earlier attempts that have failed, and adds those of this attempt to them."""
+    for future in list(earlier):
+        if leftovers.is_unretrieved(future):
+            left_over.report(future.exception())
+    earlier.update(future for future in watched if not future.done())
+    watched.clear()
+    watched_by_try.clear()
+
+
 def watch(future: asyncio.Future[Any]) -> None:
+    left_over.mark(future)
+    if left_over.is_left_over(future):
+        earlier.add(future)
+        return
     watched.add(future)
     # An attribute, because weak references to a future may be gone by the time that asyncio reports it.
     future._jobq_try = current_try.get()
@@ -105,7 +123,10 @@ def install() -> None:
     def report_and_handle(loop: asyncio.BaseEventLoop, context: dict[str, Any]) -> None:
         sources = [context[key] for key in SOURCES if key in context]
         if sources and leftovers.is_failure(error := context.get("exception")):
-            reported.append((error, try_of(sources[0])))
+            if left_over.is_left_over(sources[0]):
+                left_over.report(error)
+            else:
+                reported.append((error, try_of(sources[0])))
         call_exception_handler(loop, context)
 
     asyncio.BaseEventLoop.create_task = create_watched_task

@@ -5,11 +5,16 @@ from types import CoroutineType
 
 from jobq.handler.answers import Fatal
 
+from . import left_over
+
 reasons: list[str] = []
 
 
 def report(reason: str) -> None:
-    reasons.append(reason)
+    if left_over.is_left_over():
+        left_over.report(reason)
+    else:
+        reasons.append(reason)
 
 
 def check() -> None:

@@ -38,7 +38,7 @@ observer: Callable[[Use], None] | None = None
 wall_clock = 0
 monotonic_clock = 0
 
-# The calls that write the output of top-level code. Every attempt makes them first.
+# The calls that write the output of top-level code. Every instance makes them first.
 postponed_output: list[tuple[Callable[..., object], tuple]] = []
 
 
@@ -87,6 +87,7 @@ def unseal() -> None:
     _libc_hooks.set_sealed(False)
     for write, arguments in postponed_output:
         write(*arguments)
+    postponed_output.clear()
 
 
 def install() -> None:

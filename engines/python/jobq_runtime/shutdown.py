@@ -3,14 +3,42 @@
 import atexit
 import logging
 import sys
+from collections.abc import Callable
 from types import NoneType
 
+from wit_world.imports import reuse
+
 from .files import unclosed
+from .files.archive import PROJECT
 from .logs import HostLog
 from .net import connection, sockets
 
+# The exit hooks that the application itself has registered. Common libraries register hooks just to release resources,
+# and without threads, a library has no background work to finish.
+own_hooks: list[Callable[..., object]] = []
+
+
+def is_needed() -> bool:
+    """Whether the attempt ends as a process does.
+
+    The application's hook may flush a buffer, so it has to run. It may also close a pool, so no job can follow it.
+    """
+    return bool(own_hooks) or not reuse.is_enabled()
+
+
+def pause() -> None:
+    """Passes on all that the attempt has written, in an instance that goes on."""
+    flush_output()
+    sockets.test_ports()
+    connection.undelivered.clear()
+    if unclosed.flush():
+        reuse.retire(reuse.Reason.OPEN_FILE)
+        run()
+
 
 def run() -> None:
+    if own_hooks:
+        reuse.retire(reuse.Reason.EXIT_HOOK)
     atexit._run_exitfuncs()
     flush_output()
     close_log_handlers()
@@ -41,3 +69,17 @@ def flush_output() -> None:
 def install() -> None:
     # `close_log_handlers` does the same, but only if there is something to close.
     atexit.unregister(logging.shutdown)
+    register = atexit.register
+    unregister = atexit.unregister
+
+    def register_and_note(hook: Callable[..., object], /, *args: object, **kwargs: object) -> Callable[..., object]:
+        if sys._getframe(1).f_code.co_filename.startswith(PROJECT):
+            own_hooks.append(hook)
+        return register(hook, *args, **kwargs)
+
+    def unregister_and_forget(hook: Callable[..., object], /) -> None:
+        own_hooks[:] = [other for other in own_hooks if other != hook]
+        unregister(hook)
+
+    atexit.register = register_and_note
+    atexit.unregister = unregister_and_forget

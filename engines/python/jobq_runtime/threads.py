@@ -9,7 +9,7 @@ from concurrent.futures import Future, ThreadPoolExecutor, thread
 
 from jobq.workflow.step import Try, current_try
 
-from . import lost_work
+from . import left_over, lost_work
 from .files.archive import is_library
 
 NO_THREADS = (
@@ -90,7 +90,7 @@ def submit(self: ThreadPoolExecutor, function, /, *args, **kwargs) -> Future:
     finally:
         running_tasks -= 1
         asyncio._set_running_loop(loop)
-    if future.exception() is not None:
+    if future.exception() is not None and not left_over.is_left_over():
         unnoticed[future] = current_try.get()
     return future
 

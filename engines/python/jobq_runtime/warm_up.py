@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from types import SimpleNamespace
 from typing import Any, Literal
 
-from wit_world.imports import context
+from wit_world.imports import context, reuse
 from wit_world.imports import jobq_handler_types as types
 
 from jobq.handler.context import Context
@@ -44,6 +44,7 @@ def run() -> None:
     with (
         replaced(lost_work, "reasons", []),
         replaced(context, "returned", lambda result: None),
+        replaced(reuse, "is_enabled", lambda: False),
         replaced(atexit, "_run_exitfuncs", lambda: None),
         replaced(sealed, "postponed_output", []),
     ):

@@ -5,7 +5,7 @@ import { runInContext } from './async-context.js'
 import { now } from './clock.js'
 import { waitForIo, watchers } from './io.js'
 import { reportError, runCallback, runMicrotasks, uncaught, unhandledRejections } from './microtasks.js'
-import { withOwner } from './owner.js'
+import { withoutOwner } from './owner.js'
 import { immediates, timers } from './timers.js'
 
 /** The callbacks that run as soon as no microtask is left. */
@@ -39,21 +39,37 @@ export function afterMicrotasks(callback) {
 }
 
 function turn(isAlive) {
+  runDueTimers()
+  if (!isAlive()) return
+  dispatchIo(waitForIo(watchers, hasImmediates() ? 0 : timers.length > 0 ? timers[0].due - now() : Infinity))
+  runImmediates()
+}
+
+export function runDueTimers() {
   const started = timers.length > 0 ? now() : 0
   while (timers[0]?.due <= started && uncaught === undefined) {
     const [timer] = timers
     timer.expire()
-    dispatch(timer.hasRef() ? timer : { callback: timer.callback, context: withOwner(timer.context, undefined) })
+    dispatch(timer.hasRef() ? timer : { callback: timer.callback, context: withoutOwner(timer.context) })
   }
-  if (!isAlive()) return
+}
 
-  for (const watcher of waitForIo(hasImmediates() ? 0 : timers.length > 0 ? timers[0].due - now() : Infinity)) {
+/** Reads what has arrived of the responses that nothing awaits, without waiting. That ends most such requests. */
+export function readArrivedResponses() {
+  while (uncaught === undefined) {
+    const transfers = [...watchers].filter((watcher) => watcher.isTransfer)
+    const ready = waitForIo(transfers, 0)
+    if (ready.length === 0) return
+    dispatchIo(ready)
+  }
+}
+
+function dispatchIo(ready) {
+  for (const watcher of ready) {
     if (!watchers.has(watcher)) continue
     watcher.cancel()
     dispatch(watcher)
   }
-
-  runImmediates()
 }
 
 /** Runs the immediates that are scheduled now. */
@@ -72,14 +88,14 @@ function dispatch({ callback, context }) {
 /** Runs the microtasks, and fails the attempt if they leave a rejection unhandled. */
 export function checkpoint() {
   runMicrotasks()
-  reportUnhandledRejection()
+  reportUnhandledRejections()
   while (quietCallbacks.length > 0 && uncaught === undefined) {
     dispatch({ callback: quietCallbacks.shift(), context: undefined })
   }
 }
 
-function reportUnhandledRejection() {
+function reportUnhandledRejections() {
   if (unhandledRejections.size === 0) return
-  const [{ reason, context }] = unhandledRejections.values()
-  runInContext(context, () => reportError(reason))
+  for (const { reason, context } of unhandledRejections.values()) runInContext(context, () => reportError(reason))
+  unhandledRejections.clear()
 }

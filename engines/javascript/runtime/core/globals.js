@@ -2,7 +2,7 @@
 
 import { process } from '../node/process.js'
 import { defineGlobals } from './define-globals.js'
-import { reportError } from './microtasks.js'
+import { queueMicrotask, reportError } from './microtasks.js'
 import { random } from './random.js'
 import { clearImmediate, clearTimeout, setImmediate, setInterval, setTimeout } from './timers.js'
 
@@ -12,6 +12,7 @@ defineGlobals({
   clearTimeout,
   global: globalThis,
   process,
+  queueMicrotask,
   setImmediate,
   setInterval,
   setTimeout,

@@ -2,14 +2,14 @@
 
 import { io } from '#native'
 import { currentContext } from './async-context.js'
-import { withOwner } from './owner.js'
+import { withoutOwner } from './owner.js'
 
 /** The watchers whose resource isn't ready yet. */
 export const watchers = new Set()
 
 /** Calls `callback` once, when `resource` is ready. Cancel it before closing the resource. */
 export class Watcher {
-  context = withOwner(currentContext(), undefined)
+  context = withoutOwner(currentContext())
   /** Whether this is a request or unsent data, which the attempt finishes, and not a possibly idle connection. */
   isTransfer = true
   /** Whether the handler has written to the connection outside steps, and has had no answer since. */
@@ -28,10 +28,10 @@ export class Watcher {
   }
 }
 
-/** Blocks until a resource is ready, but at most for `timeout` milliseconds. Returns the watchers that are ready. */
-export function waitForIo(timeout) {
-  if (timeout <= 0 && watchers.size === 0) return []
-  const waiting = [...watchers]
+/** Blocks until one of `candidates` is ready, but at most for `timeout` milliseconds. Returns those that are ready. */
+export function waitForIo(candidates, timeout) {
+  const waiting = [...candidates]
+  if (timeout <= 0 && waiting.length === 0) return []
   const resources = waiting.map(({ resource }) => resource)
   return io.wait(resources, Math.max(timeout, 0)).map((index) => waiting[index])
 }

@@ -2,6 +2,7 @@
 
 import { interpreter } from '#native'
 import { currentContext, enterContext } from './async-context.js'
+import { isLeftOver } from './owner.js'
 
 const { hasJobs, nextJobContext, runJob } = interpreter
 
@@ -21,9 +22,18 @@ export function trackRejection(promise, reason, isHandled) {
   else unhandledRejections.set(promise, { reason, context: currentContext() })
 }
 
-/** Fails the attempt with `error`, whatever the calling code does next. */
+/** Is called instead with the errors of code that an earlier attempt has started. */
+let onLateError
+
+export function watchLateErrors(callback) {
+  onLateError = callback
+}
+
+/** Fails the attempt with `error`, whatever the calling code does next, unless that code is left over. */
 export function reportError(error) {
-  uncaught ??= { error, context: currentContext() }
+  const context = currentContext()
+  if (isLeftOver(context)) onLateError(error)
+  else uncaught ??= { error, context }
 }
 
 /** Throws `error`, and fails the attempt even if it is caught. */
@@ -83,6 +93,14 @@ export function runJobs() {
   } catch (error) {
     reportError(error)
   }
+}
+
+const queueJob = globalThis.queueMicrotask
+
+/** QuickJS's own function would report an error only after the callback's context is gone. */
+export function queueMicrotask(callback) {
+  checkCallback(callback)
+  queueJob(() => runCallback(callback, currentContext()))
 }
 
 export function nextTick(callback, ...args) {

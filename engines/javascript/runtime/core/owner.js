@@ -1,17 +1,48 @@
 // Whose code is running: the handler's own, a step's, or nobody's. The SDK's workflow/environment.js defines that.
 //
 // The owner is a part of the async context. The event loop removes it for callbacks of I/O and of unreferenced timers.
+// So is the attempt that has started the code, because timers and connections outlive it if the instance is reused.
 
-import { currentContext, runInContext } from './async-context.js'
+import { currentContext, enterContext, runInContext } from './async-context.js'
 
 const OWNER = Symbol('owner')
+const ATTEMPT = Symbol('attempt')
+
+/** The number of attempts that this instance has ended, which identifies the running one. */
+let running = 0
+
+/** From now on, everything that has been started is left over. */
+export function endAttempt() {
+  running += 1
+}
+
+/** Returns the attempt that has started the code. Code that the runtime itself calls belongs to the running one. */
+export const attemptOf = (context) => context?.get(ATTEMPT) ?? running
+
+/** Whether an attempt that has ended has started the code. */
+export const isLeftOver = (context) => attemptOf(context) !== running
+
+/** Returns the current context, for a callback that may be called in a later attempt. */
+export function lastingContext() {
+  const context = currentContext()
+  return context?.has(ATTEMPT) ? context : new Map(context).set(ATTEMPT, running)
+}
+
+/** Makes the rest of an I/O callback belong to `attempt`. */
+export function continueFor(attempt) {
+  const context = currentContext()
+  if (context?.get(ATTEMPT) !== attempt) enterContext(new Map(context).set(ATTEMPT, attempt).set(OWNER, undefined))
+}
 
 /** Returns `handler`, `step` or undefined. */
-export const ownerOf = (context) => context?.get(OWNER)
+export const ownerOf = (context) => (isLeftOver(context) ? undefined : context?.get(OWNER))
 
 export const currentOwner = () => ownerOf(currentContext())
 
-/** Returns a context that differs only in its owner. */
-export const withOwner = (context, owner) => (ownerOf(context) === owner ? context : new Map(context).set(OWNER, owner))
+/** Returns a context that differs only in having no owner. */
+export const withoutOwner = (context) => (ownerOf(context) === undefined ? context : new Map(context).set(OWNER, undefined))
 
-export const runAs = (owner, callback) => runInContext(withOwner(currentContext(), owner), callback)
+/** Calls `callback` as code of the running attempt. */
+export function runAs(owner, callback) {
+  return runInContext(new Map(currentContext()).set(OWNER, owner).set(ATTEMPT, running), callback)
+}

@@ -1,9 +1,8 @@
 // `setTimeout`, `setInterval` and `setImmediate`, with Node's handles.
 
-import { currentContext } from './async-context.js'
 import { now } from './clock.js'
 import { checkCallback } from './microtasks.js'
-import { currentOwner } from './owner.js'
+import { currentOwner, lastingContext } from './owner.js'
 import { currentSites } from './stack.js'
 
 /** As in Node, a longer or invalid delay is 1 ms. */
@@ -21,7 +20,7 @@ let lastId = 0
 
 class Handle {
   #hasRef = true
-  context = currentContext()
+  context = lastingContext()
 
   constructor(callback, args) {
     checkCallback(callback)

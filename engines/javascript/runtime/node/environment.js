@@ -25,6 +25,11 @@ export function useVariablesOfLoad(variables) {
   ofLoad = new Map(variables)
 }
 
+/** The next attempt has a trace of its own. */
+export function forgetVariablesOfAttempt() {
+  ofAttempt = undefined
+}
+
 const ofHost = () => (interpreter.isAttempt() ? (ofAttempt ??= new Map(attempt.getEnvironment())) : ofLoad)
 
 function has(name) {

@@ -1,18 +1,23 @@
 // Runs one attempt: the handler, its running steps, and then the requests and writes that it has left unfinished.
 
-import { attempt } from '#native'
+import { attempt, reuse } from '#native'
 import { Misuse, retry, thrownAnswer } from '#sdk/handler/answers.js'
+import { describe } from '#sdk/handler/describe.js'
 import { Invocation } from '#sdk/handler/invocation.js'
 import { failedLate } from '#sdk/workflow/mistakes.js'
-import { runInContext } from '../core/async-context.js'
-import { hasCallbacks, hasUnfinishedWork, runEventLoop } from '../core/event-loop.js'
-import { runJobs, uncaught } from '../core/microtasks.js'
+import { currentContext, enterContext, runInContext } from '../core/async-context.js'
+import { hasCallbacks, hasUnfinishedWork, readArrivedResponses, runDueTimers, runEventLoop } from '../core/event-loop.js'
+import { runJobs, uncaught, watchJobs, watchLateErrors } from '../core/microtasks.js'
+import { endAttempt } from '../core/owner.js'
+import { forgetVariablesOfAttempt } from '../node/environment.js'
 import { hasListeners, process } from '../node/process.js'
-import { host } from './host.js'
+import { createHost, ENDED, revoke } from './host.js'
 import { handler, runTopLevel } from './top-level.js'
 import { loop } from './workflow-loop.js'
 
-const invocation = new Invocation(host, loop)
+// These are created ahead of their attempt, so that the first ones are a part of the engine's memory.
+let host = createHost()
+let invocation = new Invocation(host, loop)
 
 /** `{ json }` or `{ error }`, once the handler has ended and its running steps are stored. */
 let outcome
@@ -21,9 +26,16 @@ let outcome
 export function handle(id, type, payload, number, maxAttempts) {
   host.job = { id, type, attempt: number, maxAttempts }
   try {
+    const context = currentContext()
+    // In a process that had kept running, the timers of earlier jobs would have fired by now.
+    if (handler !== undefined) runInContext(context, runDueTimers)
     const json = runHandler(payload)
     attempt.returned(json)
     finishWork()
+    if (reuse.isEnabled()) {
+      prepareNextAttempt()
+      enterContext(context)
+    }
     return json
   } catch (thrown) {
     return thrownAnswer(thrown)
@@ -58,7 +70,9 @@ function whatIsStuck() {
 
 function finishWork() {
   runEventLoop(hasUnfinishedWork)
-  if (hasListeners && uncaught === undefined) {
+  if (hasExitHooks() && uncaught === undefined) {
+    // A hook may flush a buffer, so it has to run. It may also close a pool, so no job can follow it.
+    reuse.retireForExitHook()
     process.emit('beforeExit', 0)
     runEventLoop(hasUnfinishedWork)
     process.emit('exit', 0)
@@ -66,6 +80,32 @@ function finishWork() {
   throwIfUncaught()
   if (process.exitCode) throw retry(`the handler set process.exitCode to ${process.exitCode}`)
 }
+
+const hasExitHooks = () => hasListeners && process.listenerCount('beforeExit') + process.listenerCount('exit') > 0
+
+/** Ends the attempt in an instance that goes on. Its timers and connections remain. */
+function prepareNextAttempt() {
+  readArrivedResponses()
+  throwIfUncaught()
+
+  endAttempt()
+  watchJobs(undefined)
+  revoke(host)
+  // As in a worker, the waits that have lost a race are rejected, so that their callers release what they hold.
+  invocation.workflow.stop(new Error(ENDED))
+  runEventLoop(hasUnfinishedWork)
+  throwIfUncaught()
+
+  forgetVariablesOfAttempt()
+  host = createHost()
+  invocation = new Invocation(host, loop)
+  outcome = undefined
+}
+
+watchLateErrors((error) => {
+  attempt.write('warn', `work that a finished job had left running has failed, which doesn't affect this job: ${describe(error)}`)
+  reuse.retireForLateError()
+})
 
 /** If a finished step has started the failing code, a retry would skip it and complete, so the error becomes fatal. */
 function throwIfUncaught() {

@@ -4,13 +4,39 @@ import { attempt, workflow } from '#native'
 import { milliseconds } from '#sdk/values/duration.js'
 import { process } from '../node/process.js'
 
-/** The host stops the instance instead of aborting this. */
-let signal
+export const ENDED = 'this `ctx` belongs to a job that has ended; use the one that `handle` was called with'
 
-export const host = {
-  ...workflow,
-  job: undefined,
-  details: () => ({
+/** Makes a property throw when it is read. */
+const REVOKED = {
+  get() {
+    throw new Error(ENDED)
+  },
+}
+
+/** Returns the host of one attempt. Its `job` is set when the attempt starts. */
+export function createHost() {
+  // The host stops the instance instead of aborting this.
+  let signal
+  return {
+    ...workflow,
+    job: undefined,
+    details,
+    signal: () => (signal ??= new AbortController().signal),
+    remainingMs: attempt.remainingMs,
+    isCancelled: attempt.isCancelled,
+    log: attempt.write,
+    progress: attempt.progress,
+    enqueue,
+  }
+}
+
+/** Makes every use of `host` throw, because its calls would now reach another attempt. */
+export function revoke(host) {
+  for (const name of Object.keys(host)) Object.defineProperty(host, name, REVOKED)
+}
+
+function details() {
+  return {
     enqueuedAt: new Date(attempt.enqueuedAtMs()),
     scheduledAt: new Date(attempt.scheduledAtMs()),
     startedAt: new Date(attempt.startedAtMs()),
@@ -18,13 +44,7 @@ export const host = {
     memoryLimit: attempt.memoryLimit(),
     fuelLimit: attempt.fuelLimit() ?? undefined,
     traceparent: process.env.TRACEPARENT,
-  }),
-  signal: () => (signal ??= new AbortController().signal),
-  remainingMs: attempt.remainingMs,
-  isCancelled: attempt.isCancelled,
-  log: attempt.write,
-  progress: attempt.progress,
-  enqueue,
+  }
 }
 
 function enqueue(step, { type, payload, options, fields }) {

@@ -1,9 +1,10 @@
 // The event loop as a workflow sees it. sdk/js/src/workflow/loop.js describes the interface.
 
+import { currentContext, runInContext } from '../core/async-context.js'
 import { afterMicrotasks, hasUnfinishedWork } from '../core/event-loop.js'
 import { watchers } from '../core/io.js'
 import { watchJobs } from '../core/microtasks.js'
-import { ownerOf, runAs } from '../core/owner.js'
+import { ownerOf, runAs, withoutOwner } from '../core/owner.js'
 import { currentSites, formatFrames } from '../core/stack.js'
 import { timers } from '../core/timers.js'
 
@@ -12,7 +13,7 @@ const awaitsAnswer = (watcher) => watcher.hasRef() && watcher.isHandlerWaiting()
 export const loop = {
   runHandler: (callback) => runAs('handler', callback),
   runStep: (callback) => runAs('step', callback),
-  runAside: (callback) => runAs(undefined, callback),
+  runAside: (callback) => runInContext(withoutOwner(currentContext()), callback),
   afterMicrotasks,
   currentFrames: () => formatFrames(currentSites()),
 
@@ -23,12 +24,12 @@ export const loop = {
   },
 
   findTimer() {
-    const timer = timers.find((each) => each.sites !== undefined && each.hasRef())
+    const timer = timers.find((each) => ownerOf(each.context) === 'handler' && each.hasRef())
     return timer && formatFrames(timer.sites)
   },
 
   isBusy: () => hasUnfinishedWork() || watchers.values().some(awaitsAnswer),
 
-  /** The host discards the instance instead. */
+  /** The host discards the instance of a suspended job instead. */
   unwind() {},
 }

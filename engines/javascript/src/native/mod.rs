@@ -8,6 +8,7 @@ mod http;
 mod interpreter;
 mod intl;
 mod io;
+mod reuse;
 mod sockets;
 mod workflow;
 
@@ -22,6 +23,7 @@ pub(crate) fn functions<'js>(ctx: &Ctx<'js>) -> Result<Object<'js>> {
     add::<interpreter::js_functions>(&modules, "interpreter")?;
     add::<intl::js_functions>(&modules, "intl")?;
     add::<io::js_functions>(&modules, "io")?;
+    add::<reuse::js_functions>(&modules, "reuse")?;
     add::<sockets::js_functions>(&modules, "sockets")?;
     add::<workflow::js_functions>(&modules, "workflow")?;
     Ok(modules)

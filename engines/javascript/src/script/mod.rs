@@ -1,4 +1,4 @@
-//! The life of a script: it is compiled, installed in a fresh instance, evaluated, and then handles a job.
+//! The life of a script: it is compiled, installed in a fresh instance, evaluated, and then handles jobs.
 
 mod compile;
 pub(crate) mod lines;

@@ -35,6 +35,7 @@ class Program:
         # Set once all top-level code has run.
         self.handler: Handler | None = None
         self._top_level: Coroutine | None = None
+        self._is_warm = False
 
     def advance(self) -> None:
         """Runs top-level code until the pause or the end."""
@@ -46,6 +47,10 @@ class Program:
 
     def resume(self) -> Handler:
         """Makes the snapshot the start of this attempt, and runs the top-level code that is left."""
+        if self._is_warm:
+            environment.renew_trace()
+            return self.handler
+        self._is_warm = True
         generators.seed()
         renewed.renew()
         environment.complete()

@@ -4,7 +4,7 @@ import { io, sockets } from '#native'
 import { currentContext, runInContext } from '../../core/async-context.js'
 import { Watcher } from '../../core/io.js'
 import { throwIfFailed } from '../../core/microtasks.js'
-import { currentOwner } from '../../core/owner.js'
+import { attemptOf, continueFor, currentOwner, ownerOf } from '../../core/owner.js'
 import { socketError } from './errors.js'
 
 const CHUNK = 64 << 10
@@ -21,8 +21,10 @@ export class Connection {
   #output
   #reading
   #writing
-  /** Who has used the connection last. What a callback of the connection writes continues that user's exchange. */
-  #user = currentOwner()
+  /** The context of the last user. What a callback of the connection writes continues that user's exchange. */
+  #user = currentContext()
+  /** The attempt that has written last. The answer belongs to it, whichever attempt has opened the connection. */
+  #attempt = attemptOf(currentContext())
   #isAnswered = true
 
   constructor(address, port) {
@@ -57,6 +59,7 @@ export class Connection {
   read(callback) {
     this.stopReading()
     const onReady = () => {
+      continueFor(this.#attempt)
       let bytes
       try {
         bytes = io.read(this.#input, CHUNK)
@@ -69,7 +72,7 @@ export class Connection {
     }
     this.#reading = new Watcher(this.#input, onReady, () => this.hasRef)
     this.#reading.isTransfer = false
-    this.#reading.isHandlerWaiting = () => this.#user === 'handler' && !this.#isAnswered
+    this.#reading.isHandlerWaiting = () => ownerOf(this.#user) === 'handler' && !this.#isAnswered
   }
 
   stopReading() {
@@ -79,7 +82,8 @@ export class Connection {
   /** Calls back with an error, or with nothing once the host has passed all bytes to the operating system. */
   write(bytes, callback) {
     throwIfFailed()
-    this.#user = currentOwner() ?? this.#user
+    if (currentOwner() !== undefined) this.#user = currentContext()
+    this.#attempt = attemptOf(currentContext())
     this.#isAnswered = false
     let rest = bytes
     try {
