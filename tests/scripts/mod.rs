@@ -9,6 +9,7 @@ mod loading;
 mod network;
 mod pending_work;
 mod python;
+mod reuse;
 mod support;
 mod workflows;
 

@@ -42,6 +42,8 @@ export interface components {
             peak_memory_bytes: number | null;
             /** @description When the attempt started. */
             started_at: components["schemas"]["Instant"];
+            /** @description Whether it ran in an instance that an earlier attempt had used, because its type has `reuse = true`. */
+            warm: boolean;
             /** @description The daemon or external worker that ran it; `null` if unknown. */
             worker: string | null;
         };

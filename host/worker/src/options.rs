@@ -244,6 +244,8 @@ pub struct JobTypeOptions {
     pub limits: Limits,
     /// The files, environment and network it may access.
     pub grants: Grants,
+    /// Whether a script's instance may serve the next job of the same type and group. Default: no.
+    pub reuse: bool,
     /// How to run the plugin if it is a command-line program.
     pub command: Arc<Command>,
     /// Limits on the jobs that its plugin enqueues.
@@ -278,6 +280,7 @@ impl Default for JobTypeOptions {
             is_out_of_service: false,
             limits: Limits::default(),
             grants: Grants::default(),
+            reuse: false,
             command: Arc::default(),
             follow_ups: FollowUpLimits::default(),
             policy: RetryPolicy::default(),

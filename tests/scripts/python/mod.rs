@@ -11,3 +11,5 @@ mod sqlite;
 mod support;
 mod top_level;
 mod workflows;
+
+pub(super) use self::support::compile_engine;

@@ -20,7 +20,7 @@ pub(super) fn project(settings: &str) -> TestProject {
 }
 
 /// Puts the engine into the shared cache. Other tests wait here, instead of each compiling it at the same time.
-pub(super) fn compile_engine() {
+pub(crate) fn compile_engine() {
     static COMPILED: Once = Once::new();
     if std::env::var_os("JOBQ_PYTHON_ENGINE").is_none() {
         skip("it needs the Python engine: export JOBQ_PYTHON_ENGINE=$(cargo run -- engine build)");

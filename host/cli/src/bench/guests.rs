@@ -166,6 +166,7 @@ fn call(workload: &Workload) -> Call {
         scheduled_at: SystemTime::now(),
         trace_parent: None,
         command: Default::default(),
+        reuse: None,
     }
 }
 

@@ -8,6 +8,7 @@ use anyhow::Context as _;
 use serde::Serialize;
 
 use crate::bundled;
+use crate::commands::plugin::application::Ecosystem;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output;
@@ -17,13 +18,22 @@ use crate::print::output::print_stderr;
 pub(crate) const HELP: &str = "\
 Creates `jobq.toml`, `plugins/`, a `.gitignore` for the database and `.jobq/`,
 and `AGENTS.md`, a short guide for coding agents. Existing files are never
-overwritten.
+overwritten. Beside a `package.json` or `pyproject.toml`, the settings have
+`reuse = true`.
 
 Examples:
   jobq init
   jobq init queue  # in a new directory";
 
 const SETTINGS: &str = include_str!("init/jobq.toml");
+
+/// The start of `[defaults]` in an existing application, whose libraries are costly to set up for every job.
+const DEFAULTS_WITH_REUSE: &str = "\
+[defaults]
+# A script's instance, with its globals and connections, serves the next job of the same type and
+# group, as a worker's process does. Remove this line to isolate every job from the ones before it.
+reuse = true
+";
 
 const AGENT_GUIDE: &str = include_str!("init/AGENTS.md");
 
@@ -59,7 +69,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         fs::create_dir_all(dir).with_context(|| format!("cannot create `{}`", dir.display()))?;
     }
     let mut files = Vec::new();
-    if !create(&dir.join("jobq.toml"), SETTINGS)? {
+    if !create(&dir.join("jobq.toml"), &settings_for(dir))? {
         let failure = exists(&dir.join("jobq.toml"));
         return Err(failure
             .hint("run `jobq check` to validate it, or `jobq init DIR` to use another directory")
@@ -87,6 +97,11 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let report = Report { dir: shown.display().to_string(), files, next: next_commands(args.dir.as_deref()) };
     output::one(context.format(), &report, || render_text(&report))?;
     Ok(Code::Ok)
+}
+
+fn settings_for(dir: &Path) -> String {
+    let is_application = Ecosystem::ALL.iter().any(|ecosystem| dir.join(ecosystem.manifest()).is_file());
+    if is_application { SETTINGS.replace("[defaults]\n", DEFAULTS_WITH_REUSE) } else { SETTINGS.to_owned() }
 }
 
 fn exists(path: &Path) -> Failure {

@@ -31,11 +31,12 @@ pub(crate) fn attempts(records: &[Attempt]) -> String {
     ];
     let row = |record: &Attempt| {
         let flag = if record.denied { " (denied)" } else { "" };
+        let warm = if record.warm { " (warm)" } else { "" };
         [
             Cell::new(record.attempt),
             Cell::new(format!("{}{flag}", record.outcome.0)).fg(terminal::outcome_colour(record.outcome.0)),
             Cell::new(record.started_at),
-            Cell::new(when::took(Duration::from_millis(record.duration_ms))),
+            Cell::new(format!("{}{warm}", when::took(Duration::from_millis(record.duration_ms)))),
             Cell::new(dash(record.fuel.map(count))),
             Cell::new(dash(record.peak_memory_bytes.map(|bytes| ByteSize(bytes).display().iec().to_string()))),
             Cell::new(dash(record.digest.as_deref().map(short_digest))),

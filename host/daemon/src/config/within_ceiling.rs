@@ -46,6 +46,7 @@ pub(crate) fn lower_to_ceiling(asked: &mut JobTypeOptions, ceiling: &JobTypeOpti
         // These affect only the type's own jobs.
         hold_group_on_retry_after: _,
         keep_steps: _,
+        reuse: _,
         start_within: _,
     } = asked;
     let mut found = Excesses::default();

@@ -23,7 +23,7 @@ pub(crate) struct Loader {
     pub(super) store: Arc<dyn Store>,
     pub(super) keys: SecretKeys,
     pub(super) settings: ArcSwap<Settings>,
-    pub(super) sandbox: Arc<Sandbox>,
+    pub(crate) sandbox: Arc<Sandbox>,
     registry: Arc<Registry>,
     uploads: UploadLoader,
     loaded: Mutex<LoadedHandlers>,

@@ -110,6 +110,7 @@ fn rule(rule: &JobTypeOptions) -> Vec<String> {
         format!("timeout = {:?}", limits.timeout),
         format!("fuel = {:?}", limits.fuel),
         format!("memory = {}", limits.memory),
+        format!("reuse = {}", rule.reuse),
         format!("priority = {}", rule.priority),
         format!("max_timeout = {:?}", rule.max_timeout),
         format!("max_retry_after = {:?}", rule.max_retry_after),

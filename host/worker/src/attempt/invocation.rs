@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use jobq_queue::{Claimed, NewJob, Receipt};
-use jobq_sandbox::{AttemptHandle, AttemptReport, Call, GuestOutcome, Limits, Services};
+use jobq_sandbox::{AttemptHandle, AttemptReport, Call, GuestOutcome, Limits, Reuse, Services};
 
 use super::database_waits::DatabaseWaits;
 use super::end::unreadable_payload;
@@ -61,7 +61,7 @@ impl<'a> Invocation<'a> {
         // guest's state after a panic.
         let report = AssertUnwindSafe(running).catch_unwind().await.unwrap_or_else(|_| {
             let outcome = GuestOutcome::Trapped(HOST_PANIC.to_owned());
-            AttemptReport { outcome, duration: started.elapsed(), fuel: None, peak_memory: 0 }
+            AttemptReport { outcome, duration: started.elapsed(), fuel: None, peak_memory: 0, warm: false }
         });
 
         let mut receipt = Receipt::of(self.job, report.duration);
@@ -69,6 +69,7 @@ impl<'a> Invocation<'a> {
         if report.peak_memory > 0 {
             receipt.peak_memory = Some(report.peak_memory);
         }
+        receipt.warm = report.warm;
         receipt.digest = self.handler.digest();
         receipt.lines = log::take_lines(handle);
         (report.outcome, receipt)
@@ -90,6 +91,7 @@ impl<'a> Invocation<'a> {
 
     fn call(&self, payload: String) -> Call {
         let job = self.job;
+        let reuse = if self.type_options.reuse { Some(Reuse { group: job.group.clone() }) } else { None };
         Call {
             id: job.id.to_string(),
             job_type: job.job_type.to_string(),
@@ -100,6 +102,7 @@ impl<'a> Invocation<'a> {
             scheduled_at: job.scheduled_at.into(),
             trace_parent: job.trace_parent.as_ref().map(ToString::to_string),
             command: Arc::clone(&self.type_options.command),
+            reuse,
         }
     }
 }

@@ -56,7 +56,7 @@ pub trait Handler: Send + Sync {
     fn digest(&self) -> Option<Digest>;
 }
 
-/// The plugins of a directory. Each attempt runs in a fresh sandbox.
+/// The plugins of a directory, which run in the sandbox.
 pub struct PluginHandlers {
     sandbox: Arc<Sandbox>,
     registry: Arc<Registry>,

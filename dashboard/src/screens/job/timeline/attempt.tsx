@@ -54,6 +54,7 @@ function factsOf({ runs, queued_ms }: AttemptRow): string[] {
   if (workers.size > 0) facts.push(`on ${[...workers].join(', ')}`);
   facts.push(`queued ${duration(queued_ms)}`);
   if (versions.size > 0) facts.push(`version ${[...versions].join(', then ')}`);
+  if (ended.some((run) => run.warm)) facts.push('warm');
   if (memory > 0) facts.push(bytes(memory));
   if (fuel > 0) facts.push(`${shortCount(fuel)} fuel`);
   return facts;

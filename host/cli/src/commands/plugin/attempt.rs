@@ -8,7 +8,7 @@ use bytesize::ByteSize;
 use jobq_queue::{AttemptFailure, Due, JobType, NewJob, Next, Outcome, Timestamp, Tries, snooze_delay};
 use jobq_sandbox::plugins::Version;
 use jobq_sandbox::{
-    AttemptHandle, AttemptReport, Call, Grants, GuestOutcome, Limits, Line, Sandbox, Services, Source, WaitFor,
+    AttemptHandle, AttemptReport, Call, Grants, GuestOutcome, Limits, Line, Reuse, Sandbox, Services, Source, WaitFor,
 };
 use jobq_worker::{AttemptEnd, JobTypeOptions, JobTypes, decide};
 use serde::Serialize;
@@ -60,6 +60,7 @@ pub(super) struct Attempt {
     duration: Duration,
     fuel: Option<u64>,
     peak_memory_bytes: u64,
+    warm: bool,
     digest: String,
     progress: Option<Progress>,
     log: Vec<LogLine>,
@@ -127,6 +128,7 @@ impl Setup<'_> {
             scheduled_at: job.scheduled_at,
             trace_parent: None,
             command: Arc::clone(&self.type_options().command),
+            reuse: self.type_options().reuse.then(Reuse::default),
         };
 
         let handle = Arc::new(AttemptHandle::default());
@@ -202,7 +204,7 @@ impl Setup<'_> {
         progress: Option<(u8, String)>,
         follow_ups: Vec<RequestedJob>,
     ) -> Attempt {
-        let AttemptReport { outcome, duration, fuel, peak_memory } = report;
+        let AttemptReport { outcome, duration, fuel, peak_memory, warm } = report;
         let was_stopped = outcome == GuestOutcome::Stopped;
         let fatal = outcome.is_fatal();
         let delay = outcome.requested_delay();
@@ -221,6 +223,7 @@ impl Setup<'_> {
             duration,
             fuel,
             peak_memory_bytes: peak_memory,
+            warm,
             digest: hex::encode(self.version.digest()),
             progress: progress.map(|(percent, message)| Progress { percent, message }),
             log,

@@ -266,6 +266,8 @@ pub struct Attempt {
     pub fuel: Option<u64>,
     /// The handler's peak memory use in bytes, or `null` if it wasn't measured.
     pub peak_memory_bytes: Option<u64>,
+    /// Whether it ran in an instance that an earlier attempt had used, because its type has `reuse = true`.
+    pub warm: bool,
     /// The SHA-256 of the plugin file that ran.
     pub digest: Option<String>,
     /// The daemon or external worker that ran it; `null` if unknown.
@@ -284,6 +286,7 @@ impl From<jobq_queue::AttemptRecord> for Attempt {
             duration_ms: millis(record.duration),
             fuel: record.fuel,
             peak_memory_bytes: record.peak_memory,
+            warm: record.warm,
             digest: record.digest.map(|digest| digest.to_string()),
             worker: record.worker,
         }

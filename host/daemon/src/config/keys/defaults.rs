@@ -31,6 +31,7 @@ pub(crate) fn read(section: &mut Section<'_, '_>, base: &JobTypeOptions) -> JobT
     section.key("timeout", duration(TIMEOUT, limits.timeout), &mut limits.timeout);
     section.key("fuel", fuel(), &mut limits.fuel);
     section.key("memory", size(MEMORY), &mut limits.memory);
+    section.key("reuse", kind::boolean(), &mut options.reuse);
     section.key("priority", priority(), &mut options.priority);
     section.key("max_timeout", duration(TIMEOUT, options.max_timeout), &mut options.max_timeout);
     section.in_order(("timeout", limits.timeout), ("max_timeout", options.max_timeout));

@@ -36,8 +36,8 @@ pub(crate) struct DeployedSettings {
 }
 
 impl DeployedSettings {
-    /// Reads the `settings` of the job type `name`. An absent key keeps its value from `ceiling`, and
-    /// `unknown_imports` is the ceiling's value of that key.
+    /// Reads the `settings` of the job type `name`. An absent key keeps its value from `ceiling`, except for
+    /// `reuse`. `unknown_imports` is the ceiling's value of that key.
     pub(crate) fn read(
         settings: &Map<String, Json>,
         name: &str,
@@ -47,7 +47,8 @@ impl DeployedSettings {
         let mut reserved = RESERVED.iter().chain(ceiling::CEILING_KEYS).copied();
         let reserved_key = reserved.find(|key| settings.contains_key(*key));
         let mut read = Self {
-            options: ceiling.clone(),
+            // Only its author knows whether the jobs of a deployment may see each other's data.
+            options: JobTypeOptions { reuse: false, ..ceiling.clone() },
             unknown_imports,
             reserved_key,
             problems: Vec::new(),

@@ -39,6 +39,7 @@ pub const SANDBOX_KEYS: &[&str] = &[
     "concurrency",
     "fuel",
     "memory",
+    "reuse",
     "max_response",
     "max_transfer",
     "max_write",

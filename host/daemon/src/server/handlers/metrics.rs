@@ -15,6 +15,7 @@ use jobq_queue::{
     Activities, Activity, Daemon, Histogram, Outcome, Overview, Status, Storage, StoreError, TypeOverview, TypePattern,
     TypeStates, WriteTimes,
 };
+use jobq_sandbox::Discard;
 use jobq_sandbox::plugins::LoadResult;
 use prometheus::proto::{Bucket, Counter, Gauge, Histogram as Buckets, LabelPair, Metric, MetricFamily, MetricType};
 use prometheus::{TEXT_FORMAT, TextEncoder};
@@ -39,6 +40,7 @@ struct Facts {
     /// The names of the deployed types.
     deployed: Vec<String>,
     loads: BTreeMap<(String, LoadResult), u64>,
+    discards: BTreeMap<Discard, u64>,
     storage: Storage,
     is_failing: bool,
     store_errors: u64,
@@ -55,6 +57,7 @@ impl Facts {
             daemons: daemons::running(&**reads).await?,
             deployed: deployed.iter().map(|version| version.job_type.to_string()).collect(),
             loads: app.plugins.loads(),
+            discards: app.deployments.sandbox.discards(),
             // Use the store that writes, because only it has write statistics.
             storage: app.store.storage().await?,
             is_failing: app.health.failure().is_some(),
@@ -95,6 +98,7 @@ impl Facts {
         families.extend(of_pauses_and_limits(&self.states));
         families.extend(self.of_daemons());
         families.push(self.of_loads());
+        families.push(self.of_discards());
         families.extend(self.of_health());
         families.extend(of_storage(&self.storage));
         // The encoder rejects a family that has no metrics.
@@ -176,6 +180,15 @@ impl Facts {
         };
         let help = "Number of plugin loads in this daemon, by result: loaded, reloaded, failed or refused.";
         family(MetricType::COUNTER, "jobq_plugin_loads_total", help, self.loads.iter().map(each))
+    }
+
+    fn of_discards(&self) -> MetricFamily {
+        let counters = Discard::ALL.map(|reason| {
+            let count = self.discards.get(&reason).copied().unwrap_or_default();
+            counter(&[("reason", reason.as_str())], count)
+        });
+        let help = "Number of instances that this daemon has dropped instead of reusing them, by reason.";
+        family(MetricType::COUNTER, "jobq_discarded_instances_total", help, counters)
     }
 
     fn of_daemons(&self) -> [MetricFamily; 5] {

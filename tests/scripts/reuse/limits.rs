@@ -1,0 +1,62 @@
+//! Each attempt in a warm instance has its own limits, and is held to them.
+
+use serde_json::json;
+
+use super::support::{DATA, Echo, javascript};
+
+#[test]
+fn every_budget_starts_afresh_and_still_applies() {
+    let echo = Echo::start();
+    let limits = "fuel = 200_000_000\nmax_write = '100KiB'\nmax_transfer = '100KiB'\nmax_log = '1KiB'";
+    let served = javascript(&format!("{DATA}\n{}\n{limits}", echo.grant()));
+    served.act("nothing").fresh_value();
+
+    for (action, options, excess, outcome, error) in [
+        ("compute", json!({ "rounds": 100_000 }), json!({ "rounds": 500_000_000 }), "out_of_fuel", "fuel"),
+        ("write", json!({ "bytes": 60_000 }), json!({ "bytes": 120_000 }), "failed", "`max_write`"),
+        (
+            "echo",
+            json!({ "port": echo.port, "bytes": 30_000 }),
+            json!({ "port": echo.port, "bytes": 60_000 }),
+            "failed",
+            "max_transfer",
+        ),
+    ] {
+        let jobs: Vec<_> = (0..10).map(|_| served.act_with(action, options.clone())).collect();
+        for job in &jobs {
+            job.warm_value();
+        }
+        if action == "compute" {
+            let fuel: u64 = jobs.iter().map(|job| job.attempt["fuel"].as_u64().unwrap()).sum();
+            assert!(fuel > 200_000_000, "{fuel}");
+        }
+        served.act_with(action, excess).assert_warm_failure(outcome, error);
+        served.act("nothing").fresh_value();
+    }
+
+    for _ in 0..3 {
+        let job = served.act_with("print_text", json!({ "text": "x".repeat(300) }));
+        assert!(job.log.len() == 3 && job.log.iter().all(|line| line.len() > 300), "{job:?}");
+    }
+}
+
+#[test]
+fn a_warm_attempt_is_stopped_at_its_limits_of_time_and_memory() {
+    let served = javascript("timeout = '1s'\nmemory = '32MiB'");
+    served.act("nothing").fresh_value();
+    served.act("spin").assert_warm_failure("timed_out", "`timeout`");
+    served.act("nothing").fresh_value();
+    served.act_with("leak", json!({ "mebibytes": 40 })).assert_warm_failure("out_of_memory", "`memory`");
+}
+
+#[test]
+fn the_connections_of_earlier_attempts_count_as_open() {
+    let echo = Echo::start();
+    let served = javascript(&echo.grant());
+    let connect = || served.act_with("connect", json!({ "port": echo.port, "count": 40 }));
+    connect().fresh_value();
+
+    let job = connect();
+    job.assert_warm_failure("failed", "");
+    assert!(job.log.iter().any(|line| line.contains("have 64 open at once")), "{job:?}");
+}

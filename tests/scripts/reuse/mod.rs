@@ -1,0 +1,7 @@
+//! With `reuse = true`, an instance serves several jobs, which share nothing but its globals and connections (I31).
+
+mod discards;
+mod engines;
+mod limits;
+mod sharing;
+mod support;
