@@ -28,5 +28,15 @@ run_replay() {
   need_venv clients "$(<sdk/python/requirements-dev.txt)"
   [[ -d sdk/js/node_modules ]] || (cd sdk/js && npm ci --no-audit --no-fund --ignore-scripts)
   "$tools/bin/python" -B tests/replay/run --jobq "$JOBQ" --seeds "$1"
+  "$tools/bin/python" -B tests/replay/run --jobq "$JOBQ" --seeds "$1" --reuse --targets javascript python
   pg_virtualenv -t "$tools/bin/python" -B tests/replay/run --jobq "$JOBQ" --seeds "$1" --database postgres://
+}
+
+# run_libraries PYTEST_OPTION...
+run_libraries() {
+  need_python_engine
+  install_test_tools
+  command -v redis-server >/dev/null || apt_install --no-install-recommends redis-server
+  # `worksteal` keeps neighbouring tests in one process, so that few projects are built twice.
+  tests/toolchains/run test_libraries.py -n auto --dist worksteal "$@"
 }

@@ -43,6 +43,7 @@ SANDBOXED = """
 [jobs.{type}]
 http = ["{effects}"]
 enqueue = ["child"]
+reuse = {reuse}
 """
 
 # Each target gets a copy of its language's handler, because the name of the file is the job type.
@@ -93,12 +94,12 @@ class Cluster:
         self.home = pathlib.Path(tempfile.mkdtemp(prefix="jobq-replay-"))
         with socket.create_server(("127.0.0.1", 0)) as free:
             self.address = f"127.0.0.1:{free.getsockname()[1]}"
-        self.write_project(options.targets, effects)
+        self.write_project(options.targets, effects, options.reuse)
         self.daemon = self.start_daemon(options.jobq.resolve(), options.database)
         workers = [self.start_worker(name) for name in options.targets if name in WORKERS]
         self.processes = [self.daemon, *workers]
 
-    def write_project(self, targets: list[str], effects: str) -> None:
+    def write_project(self, targets: list[str], effects: str, reuse: bool) -> None:
         for name in ("plugins", "external", "node_modules"):
             (self.home / name).mkdir()
         (self.home / "node_modules/jobq-sdk").symlink_to(self.sdk / "js")
@@ -108,7 +109,7 @@ class Cluster:
             source, copy = FILES[target]
             shutil.copy(HANDLERS / source, self.home / copy)
             if target not in WORKERS:
-                settings += SANDBOXED.format(type=target, effects=effects)
+                settings += SANDBOXED.format(type=target, effects=effects, reuse=json.dumps(reuse))
         (self.home / "jobq.toml").write_text(settings)
 
     def start_daemon(self, jobq: pathlib.Path, database: str) -> Process:

@@ -11,6 +11,7 @@ from tools import REPO, environment
 
 def pytest_addoption(parser):
     parser.addoption("--keep-compiled", action="store_true", help="reuse the programs' compiled code across runs")
+    parser.addoption("--reuse", action="store_true", help="run each library check twice, with `reuse = true`")
 
 
 def pytest_configure():

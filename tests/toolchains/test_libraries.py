@@ -105,7 +105,8 @@ def test_build_error(build, path):
 
 
 @pytest.mark.parametrize("path, check, expected", CHECKS)
-def test_check(jobq, servers, authority, build, path, check, expected, tmp_path):
+def test_check(jobq, servers, authority, build, path, check, expected, tmp_path, pytestconfig):
+    reuse = pytestconfig.getoption("--reuse")
     project, built = build(path)
     assert built.returncode == 0, built.stdout + built.stderr
     plugin = plugin_of(project, check)
@@ -126,6 +127,7 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path)
     (tmp_path / "data").mkdir()
     (tmp_path / "jobq.toml").write_text(f"""
         defaults.timeout = "10m"
+        defaults.reuse = {json.dumps(reuse)}
 
         [jobs.{plugin.stem}]
         http = {json.dumps(origins)}
@@ -136,17 +138,35 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path)
         {expected.get("config", "")}
     """)
 
-    def run_in_sandbox() -> subprocess.CompletedProcess:
+    def run_in_sandbox(runs: int) -> tuple[list[dict], str]:
+        """Returns the attempts, and the command's stderr."""
+        for run in range(runs):
+            (tmp_path / f"data/{run}").mkdir()
+        (tmp_path / "payloads.ndjson").write_text("".join(payload(f"/data/{run}") + "\n" for run in range(runs)))
         env = environment() | {"SSL_CERT_FILE": authority} | granted_secrets
-        return execute(jobq, "plugin", "run", plugin, payload("/data"), "-o", "json", cwd=tmp_path, env=env, check=False)
+        done = execute(jobq, "plugin", "run", plugin, "@payloads.ndjson", "-o", "json", cwd=tmp_path, env=env, check=False)
+        # pytest shows this, including the attempts' logs, if the test fails.
+        print(done.stdout, done.stderr)
+        return [case["run"] for case in json.loads(done.stdout)], done.stderr
 
-    done = run_in_sandbox()
-    # pytest shows this, including the attempt's log, if the test fails.
-    print(done.stdout, done.stderr)
-    attempt = json.loads(done.stdout)
-
+    attempts, stderr = run_in_sandbox(2 if reuse or "differs" in expected else 1)
     if path.startswith("python/"):
-        assert_keeps_its_snapshot(done.stderr, SPECS[path].get("note"))
+        assert_keeps_its_snapshot(stderr, SPECS[path].get("note"))
+    for attempt in attempts:
+        assert_log_and_outcome(attempt, expected)
+    if "error" in expected or "outcome" in expected:
+        return
+
+    if reuse and isinstance(project, Application):
+        assert attempts[1]["warm"] == ("not_reused" not in expected)
+    results = {canonical(attempt["result"]) for attempt in attempts}
+    if "differs" in expected:
+        assert len(results) == 2
+    else:
+        assert results == {canonical(expected.get("result") or run_natively())}
+
+
+def assert_log_and_outcome(attempt: dict, expected: dict) -> None:
     if "denials" in expected:
         denials = [line["message"] for line in attempt["log"] if line["level"] == "denial"]
         assert len(denials) == len(expected["denials"])
@@ -156,12 +176,8 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path)
         assert any(text in line["message"] for line in attempt["log"])
     if "error" in expected:
         assert expected["error"] in (attempt["error"] or "")
-        return
-    assert attempt["outcome"] == expected.get("outcome", "completed"), attempt["error"]
-    if "differs" in expected:
-        assert attempt["result"] != json.loads(run_in_sandbox().stdout)["result"]
-    elif "outcome" not in expected:
-        assert canonical(attempt["result"]) == canonical(expected.get("result") or run_natively())
+    else:
+        assert attempt["outcome"] == expected.get("outcome", "completed"), attempt["error"]
 
 
 def assert_keeps_its_snapshot(stderr: str, expected_note: str | None) -> None:
