@@ -74,14 +74,16 @@ fn a_compiled_handler_always_gets_a_fresh_instance() {
 }
 
 #[test]
-fn a_deployment_reuses_instances_only_if_it_asks() {
+fn a_deployment_reuses_instances_only_if_it_asks_and_only_within_a_version() {
     let served = start("reuse = true");
     let counter = json!({ "language": "js", "source": "let jobs = 0\nexport const handle = () => ++jobs" });
     served.deploy("acme.a", &counter);
     assert_eq!([served.result("acme.a"), served.result("acme.a")], ["1", "1"]);
 
-    served.deploy("acme.a", &with(counter, "settings", json!({ "reuse": true })));
-    assert_eq!([served.result("acme.a"), served.result("acme.a")], ["1", "2"]);
+    for settings in [json!({ "reuse": true }), json!({ "reuse": true, "keep_steps": false })] {
+        served.deploy("acme.a", &with(counter.clone(), "settings", settings));
+        assert_eq!([served.result("acme.a"), served.result("acme.a")], ["1", "2"]);
+    }
 }
 
 #[test]

@@ -45,9 +45,11 @@ pub struct Call {
 }
 
 /// Lets an attempt share its instance, one after another, with the attempts that have the same plugin, job type, limits,
-/// grants and group.
+/// grants and `Reuse`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reuse {
+    /// The digest of the handler's version. Two versions of a deployment have the same plugin if their code is the same.
+    pub version: Option<[u8; 32]>,
     /// The job's group. Jobs without one share instances with each other.
     pub group: Option<String>,
 }

@@ -91,7 +91,8 @@ impl<'a> Invocation<'a> {
 
     fn call(&self, payload: String) -> Call {
         let job = self.job;
-        let reuse = if self.type_options.reuse { Some(Reuse { group: job.group.clone() }) } else { None };
+        let version = self.handler.digest().map(|digest| digest.0);
+        let reuse = if self.type_options.reuse { Some(Reuse { version, group: job.group.clone() }) } else { None };
         Call {
             id: job.id.to_string(),
             job_type: job.job_type.to_string(),
