@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import tomllib
 from pathlib import Path
 
 from harness.processes import log, run
@@ -14,6 +15,9 @@ from harness.processes import log, run
 REPO = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "jobq-peers").resolve()
 JOBQ = Path(os.environ.get("JOBQ") or REPO / "target/release/jobq").resolve()
+
+# The dependencies of bench/jobs/python, for workers.
+NATIVE_PACKAGES = CACHE / "jobs-packages"
 
 # The file extension of each template's plugin.
 TEMPLATES = {"go": "wasm", "js": "js", "python": "py"}
@@ -74,8 +78,28 @@ def driver(name: str) -> list[Path]:
 
 
 @functools.cache
+def application(language: str) -> Path:
+    """Installs the dependencies of an application in bench/jobs, bundles its handlers, and returns its directory."""
+    home = CACHE / "jobs" / language
+    shutil.copytree(REPO / "bench/jobs" / language, home, dirs_exist_ok=True)
+    if language == "js":
+        once("jobs-js", home / "package.json", lambda: run("npm", "install", "--no-audit", "--no-fund", cwd=home))
+    else:
+        manifest = home / "pyproject.toml"
+        requirements = tomllib.loads(manifest.read_text())["project"]["dependencies"]
+        pip = [sys.executable, "-m", "pip", "install", "--upgrade", "--target", NATIVE_PACKAGES]
+        once("jobs-python", manifest, lambda: run(*pip, *requirements))
+    run(JOBQ, "plugin", "build", cwd=home)
+    return home
+
+
+@functools.cache
 def handler(name: str) -> Path:
-    """Returns a prebuilt handler, or the unmodified template of the language `name` as this jobq builds it."""
+    """Returns a prebuilt handler, the bundle of a file in bench/jobs, or the unmodified template of a language."""
+    if "/" in name:
+        file = Path(name)
+        (bundle,) = application(file.parts[0]).glob(f"plugins/{file.stem}.*")
+        return bundle
     if name not in TEMPLATES:
         return PREBUILT_HANDLERS[name]
     plugin = CACHE / f"template-{name}.{TEMPLATES[name]}"

@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 
 from harness import builtin, machine
-from harness.comparison import measure, rows
+from harness.comparison import libraries, measure, rows
 from harness.install import JOBQ, REPO
 from harness.output import chart, document
 from harness.plan import Plan
@@ -18,6 +18,7 @@ from harness.processes import log
 from harness.services.daemon import isolate_environment
 
 PARTS = {
+    "libraries": libraries.measure,
     **{name: partial(measure.measure, workload) for name, workload in rows.WORKLOADS.items()},
     "throughput": builtin.throughput,
     "postgres": throughput.measure,

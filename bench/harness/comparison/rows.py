@@ -21,6 +21,10 @@ class Row:
     concurrency: int | None = None
     # Whether jobq's client inserts through the application's own connection, bypassing HTTP.
     direct: bool = False
+    # Whether the sandbox reuses instances.
+    reuse: bool = False
+    # For a worker: the file in bench/jobs whose `handle` it calls for each job.
+    job: str | None = None
 
     @property
     def label(self) -> str:
@@ -55,6 +59,8 @@ WEBHOOK = Row("jobq, Rust webhook plugin", "SQLite", "jobq-node", "webhook")
 GO = Row("jobq, Go template", "SQLite", "jobq-node", "go")
 JAVASCRIPT = Row("jobq, JavaScript template", "SQLite", "jobq-node", "js")
 PYTHON = Row("jobq, Python template", "SQLite", "jobq-python", "python")
+REUSED_JAVASCRIPT = replace(JAVASCRIPT, name="jobq, JavaScript template, reused", reuse=True)
+REUSED_PYTHON = replace(PYTHON, name="jobq, Python template, reused", reuse=True)
 PYTHON_NOTIFY = Row("jobq, Python script", "SQLite", "jobq-python", "notify")
 NODE_WORKER = Row("jobq, external Node worker", "SQLite", "jobq-node", "external", concurrency=CONCURRENCY)
 PYTHON_WORKER = Row("jobq, external Python worker", "SQLite", "jobq-python", "external", concurrency=CONCURRENCY)
@@ -88,12 +94,15 @@ WORKLOADS = {
         enqueues_only=2000,
     ),
     "single": Workload(
-        [NOOP, SEQUENTIAL_NOOP, GO, NODE_WORKER, JAVASCRIPT, BULLMQ, SEQUENTIAL_BULLMQ, SEQUENTIAL_JAVASCRIPT, PLAINJOB]
-        + [PYTHON_WORKER, PYTHON, HUEY, DIRECT_PYTHON, SEQUENTIAL_PYTHON, CELERY]
+        [NOOP, SEQUENTIAL_NOOP, GO, NODE_WORKER, JAVASCRIPT, REUSED_JAVASCRIPT, BULLMQ]
+        + [SEQUENTIAL_BULLMQ, SEQUENTIAL_JAVASCRIPT, PLAINJOB]
+        + [PYTHON_WORKER, PYTHON, REUSED_PYTHON, HUEY, DIRECT_PYTHON, SEQUENTIAL_PYTHON, CELERY]
         + [NOOP_POSTGRES, GRAPHILE, PG_BOSS, PGMQ, PROCRASTINATE],
         ratios=[
+            (REUSED_JAVASCRIPT, BULLMQ),
             (JAVASCRIPT, BULLMQ),
             (SEQUENTIAL_JAVASCRIPT, SEQUENTIAL_BULLMQ),
+            (REUSED_PYTHON, HUEY),
             (PYTHON, HUEY),
             (SEQUENTIAL_PYTHON, HUEY),
             (DIRECT_PYTHON, HUEY),

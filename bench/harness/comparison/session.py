@@ -11,8 +11,9 @@ from pathlib import Path
 
 from harness import install
 from harness.comparison.rows import Row, Workload
-from harness.processes import Failure, background
+from harness.processes import Failure, background, cpu_seconds
 from harness.services import daemon, redis, slow_api
+from harness.services.daemon import NO_ACCESS, Access
 from harness.services.postgres import Postgres
 
 PAYLOAD_BYTES = 100
@@ -23,21 +24,34 @@ CONNECTIONS = 26
 class Session:
     """Starts the processes, which stop when `stack` is closed."""
 
-    def __init__(self, stack: ExitStack, directory: Path, row: Row, workload: Workload, postgres: Postgres | None):
+    def __init__(
+        self,
+        stack: ExitStack,
+        directory: Path,
+        row: Row,
+        workload: Workload,
+        postgres: Postgres | None,
+        access: Access = NO_ACCESS,
+    ):
         self._stack, self._directory, self._row, self._total = stack, directory, row, 0
         self._api = stack.enter_context(slow_api.serve()) if workload.waits else None
         origin = self._api and self._api.origin
         self._settings = vars(row) | _payload(row, origin) | {"batch": workload.batch, "connections": CONNECTIONS}
         sdk = install.REPO / "sdk"
         self._env = os.environ | {"JOBQ_SDK": sdk, "PYTHONPATH": f"{install.CACHE}/peers:{sdk}/python"}
+        self._env |= access.secrets
+        if row.job:
+            self._settings["job"] = str(install.CACHE / "jobs" / row.job)
+            self._env["PYTHONPATH"] += f":{install.NATIVE_PACKAGES}"
         if postgres:
             self._env |= postgres.environment
-        if row.store == "Redis":
-            self._env |= stack.enter_context(redis.serve(directory))
 
-        self.daemon = self._table = self._worker = None
+        self.daemon = self._table = self._worker = self._redis = None
+        if row.store == "Redis":
+            self._redis = stack.enter_context(redis.serve(directory))
+            self._env |= self._redis.environment
         if row.handler:
-            self._start_daemon(postgres, origin)
+            self._start_daemon(postgres, access._replace(http=[origin]) if origin else access)
         if row.handler in (None, "external") and not workload.enqueues_only:
             self.start_worker()
         self._producer = self._start_driver("producer")
@@ -66,6 +80,10 @@ class Session:
             self._table.wait()
         return time.perf_counter() - started
 
+    def cpu_seconds(self) -> float:
+        """Returns the CPU time of the daemon, the worker and Redis. The producer's doesn't count."""
+        return sum(cpu_seconds(process.pid) for process in (self.daemon, self._worker, self._redis) if process)
+
     def verify(self) -> None:
         """Checks that each job of all runs did its work exactly once. This ends the session."""
         if self._api and self._api.responses != self._total:
@@ -80,9 +98,10 @@ class Session:
             if not _reply(self._worker):
                 raise Failure("a job ran twice or not at all")
 
-    def _start_daemon(self, postgres: Postgres | None, origin: str | None) -> None:
+    def _start_daemon(self, postgres: Postgres | None, access: Access) -> None:
         database = postgres.url if postgres else str(self._directory / "jobq.db")
-        server = daemon.serve(self._directory, self._row.handler, database, self._row.concurrency, origin)
+        row = self._row
+        server = daemon.serve(self._directory, row.handler, database, row.concurrency, access, row.reuse)
         self.daemon = self._stack.enter_context(server)
         self._env["JOBQ_URL"] = self.daemon.url
         connection = postgres.connect() if postgres else sqlite3.connect(database)

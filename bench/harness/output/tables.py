@@ -21,6 +21,25 @@ def chart(figures: dict) -> str:
     return "![Bar charts of the comparisons below](../images/performance.svg)" if measured else ""
 
 
+def libraries(figures: dict) -> str:
+    def cpu(mode):
+        return lambda job: f"{median(job['cpu_ms'][mode]):.2f}"
+
+    def ratio(mode, baseline, decimals):
+        return lambda job: summary.spread(list(map(truediv, job["cpu_ms"][mode], job["cpu_ms"][baseline])), decimals)
+
+    columns = {
+        "Job": lambda job: job["name"],
+        "Fresh": cpu("fresh"),
+        "Reused": cpu("reused"),
+        "jobq's worker": cpu("worker"),
+        "BullMQ or Celery": cpu("peer"),
+        "Fresh ÷ reused": ratio("fresh", "reused", 1),
+        "Reused ÷ BullMQ or Celery": ratio("reused", "peer", 2),
+    }
+    return _table(columns, figures["libraries"])
+
+
 def enqueue(figures: dict) -> str:
     return _comparison(figures, "enqueue")
 

@@ -19,8 +19,21 @@ class Daemon(NamedTuple):
     url: str
 
 
+class Access(NamedTuple):
+    """What a handler is granted."""
+
+    http: list[str]
+    tcp: list[str]
+    secrets: dict[str, str]
+
+
+NO_ACCESS = Access([], [], {})
+
+
 @contextlib.contextmanager
-def serve(directory: Path, handler: str, database="jobq.db", concurrency=None, origin=None) -> Iterator[Daemon]:
+def serve(
+    directory: Path, handler: str, database="jobq.db", concurrency=None, access=NO_ACCESS, reuse=False
+) -> Iterator[Daemon]:
     """Runs a daemon with default settings. `handler` is "external" or a name that `install.handler` accepts."""
     with socket.create_server(("127.0.0.1", 0)) as unused:
         address = f"127.0.0.1:{unused.getsockname()[1]}"
@@ -30,18 +43,21 @@ def serve(directory: Path, handler: str, database="jobq.db", concurrency=None, o
         "plugins.cache_dir": str(install.CACHE / "compiled"),
         "worker.concurrency": concurrency,
         "jobs.bench.concurrency": concurrency,
-        "jobs.bench.http": origin and [origin],
+        "jobs.bench.reuse": reuse,
+        "jobs.bench.http": access.http,
+        "jobs.bench.tcp": access.tcp,
     }
+    settings |= {f"jobs.bench.secrets.{name}.env": name for name in access.secrets}
     (directory / "plugins").mkdir(parents=True)
     if handler == "external":
-        settings |= {"jobs.bench.handler": "external", "jobs.bench.concurrency": None, "jobs.bench.http": None}
+        settings["jobs.bench.handler"] = "external"
     else:
         plugin = install.handler(handler)
         shutil.copy(plugin, directory / f"plugins/bench{plugin.suffix}")
     lines = [f"{key} = {json.dumps(value)}\n" for key, value in settings.items() if value]
     (directory / "jobq.toml").write_text("".join(lines))
 
-    with background(install.JOBQ, "run", cwd=directory) as process:
+    with background(install.JOBQ, "run", cwd=directory, env=os.environ | access.secrets) as process:
         wait_until_ready(process, install.JOBQ, "health", cwd=directory)
         yield Daemon(process.pid, f"http://{address}")
 
@@ -49,7 +65,8 @@ def serve(directory: Path, handler: str, database="jobq.db", concurrency=None, o
 def isolate_environment() -> None:
     """Removes the variables that would override a benchmark's settings."""
     for name in [name for name in os.environ if name.startswith(("JOBQ_", "PG"))]:
-        del os.environ[name]
+        if name != "JOBQ_PYTHON_ENGINE":
+            del os.environ[name]
 
 
 class JobTable:

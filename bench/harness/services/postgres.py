@@ -15,11 +15,14 @@ import psycopg
 from harness.plan import Plan
 from harness.processes import Failure, background, run, wait_until_ready
 
+AUTHENTICATION = ["--auth-local=trust", "--auth-host=scram-sha-256"]
+
 
 @dataclasses.dataclass(frozen=True)
 class Postgres:
     pid: int
     sockets: str
+    port: int
     name: str = "postgres"
 
     @property
@@ -31,7 +34,7 @@ class Postgres:
         return {"PGHOST": self.sockets, "PGUSER": "bench", "PGDATABASE": self.name}
 
     def connect(self) -> psycopg.Connection:
-        return psycopg.connect(self.url, autocommit=True, options="-c search_path=public,jobq")
+        return psycopg.connect(self.url, port=self.port, autocommit=True, options="-c search_path=public,jobq")
 
     @contextlib.contextmanager
     def database(self) -> Iterator["Postgres"]:
@@ -52,12 +55,12 @@ def serve(plan: Plan, **settings) -> Iterator[Postgres]:
         if user:
             shutil.chown(data, **user)
             shutil.chown(sockets, **user)
-        run(_program("initdb"), data, "--username=bench", "--auth=trust", "--encoding=UTF8", cwd=data, **user)
-        settings |= {"listen_addresses": "", "unix_socket_directories": sockets}
+        run(_program("initdb"), data, "--username=bench", *AUTHENTICATION, "--encoding=UTF8", cwd=data, **user)
+        settings = {"listen_addresses": "", "port": 5432, "unix_socket_directories": sockets} | settings
         options = [f"--{name}={value}" for name, value in settings.items()]
         with background(_program("postgres"), "-D", data, *options, stop=signal.SIGINT, cwd=data, **user) as server:
-            wait_until_ready(server, _program("pg_isready"), "--host", sockets)
-            yield Postgres(server.pid, sockets)
+            wait_until_ready(server, _program("pg_isready"), "--host", sockets, f"--port={settings['port']}")
+            yield Postgres(server.pid, sockets, settings["port"])
 
 
 def version() -> str:

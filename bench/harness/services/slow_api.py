@@ -7,11 +7,14 @@ import threading
 from collections.abc import Iterator
 
 DELAY = 0.05
-RESPONSE = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"
+# A minimal chat completion, which every client accepts.
+BODY = b'{"id": "1", "choices": [{"index": 0, "message": {"role": "assistant", "content": "2"}}]}'
+RESPONSE = b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%b" % (len(BODY), BODY)
 
 
 class SlowApi:
-    def __init__(self):
+    def __init__(self, delay: float):
+        self.delay = delay
         self.origin, self.responses = "", 0
 
     async def respond(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -19,15 +22,15 @@ class SlowApi:
             while True:
                 head = await reader.readuntil(b"\r\n\r\n")
                 await reader.readexactly(int(re.search(rb"(?i)content-length: *(\d+)", head)[1]))
-                await asyncio.sleep(DELAY)
+                await asyncio.sleep(self.delay)
                 self.responses += 1
                 writer.write(RESPONSE)
 
 
 @contextlib.contextmanager
-def serve() -> Iterator[SlowApi]:
+def serve(delay=DELAY) -> Iterator[SlowApi]:
     """Runs the server in a thread of this process."""
-    api, done = SlowApi(), threading.Event()
+    api, done = SlowApi(delay), threading.Event()
     with asyncio.Runner() as runner:
         server = runner.run(asyncio.start_server(api.respond, "127.0.0.1", backlog=1024))
         api.origin = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"

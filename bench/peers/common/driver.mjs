@@ -43,7 +43,9 @@ async function produce({ enqueue, enqueueMany, versions = [] }) {
 
 async function work({ startWorker, unfinished }) {
   const handled = [];
+  const job = settings.job && (await import(settings.job));
   await startWorker(async ({ n, notify }) => {
+    if (job) await job.handle({ n });
     if (notify) await post(notify, { n });
     handled.push(n);
   }, settings.concurrency);

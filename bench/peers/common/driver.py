@@ -9,6 +9,7 @@ import itertools
 import json
 import os
 import platform
+import runpy
 import sys
 import threading
 from types import SimpleNamespace
@@ -18,10 +19,13 @@ settings = SimpleNamespace(**json.loads(sys.argv[1]))
 
 _handled: list[int] = []
 _thread = threading.local()
+_job = runpy.run_path(settings.job) if settings.job and settings.role == "worker" else None
 
 
 def handle(payload: dict) -> None:
     """The handler for workers with threads."""
+    if _job:
+        _job["handle"](payload, None)
     if url := payload.get("notify"):
         if not hasattr(_thread, "connection"):
             _thread.connection = http.client.HTTPConnection(urlsplit(url).netloc)

@@ -1,0 +1,3 @@
+export function handle({ n }) {
+  return { doubled: 2 * n };
+}

@@ -1,0 +1,2 @@
+def handle(payload, ctx):
+    return {"doubled": 2 * payload["n"]}
