@@ -111,7 +111,19 @@ function metadata(path, other) {
   assert.equal(read(path), 'kept')
 }
 
+function theWorkingDirectoryExists() {
+  for (const path of ['.', './', '/', process.cwd()]) {
+    assert.ok(fs.lstatSync(path).isDirectory(), path)
+    assert.ok(fs.statSync(path).isDirectory(), path)
+    assert.ok(fs.existsSync(path), path)
+    fs.accessSync(path)
+  }
+  assert.equal(fs.realpathSync('.'), process.cwd())
+  assert.ok(!fs.existsSync('/missing/..'))
+}
+
 export async function handle() {
+  theWorkingDirectoryExists()
   const directory = fs.mkdtempSync('/tmp/files-')
   await positions(`${directory}/positions`)
   readsAndWritesShareOnePosition(`${directory}/shared`)

@@ -21,6 +21,11 @@ pub(crate) fn relative<'a>(path: &'a str, dir: &str) -> Option<&'a str> {
     path.strip_prefix(dir.trim_end_matches('/'))?.strip_prefix('/')
 }
 
+/// Whether the relative `path`, such as `.` or `./`, names the directory that it starts in.
+pub(crate) fn is_dot(path: &str) -> bool {
+    path.starts_with('.') && path.split('/').all(|name| matches!(name, "" | "."))
+}
+
 /// Whether `path` is one of `dirs` or inside one.
 pub(crate) fn is_in_any(path: &str, dirs: &[&str]) -> bool {
     dirs.iter().any(|dir| relative(path, dir).is_some())

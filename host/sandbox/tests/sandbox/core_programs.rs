@@ -16,6 +16,7 @@ fn program(fields: &str, body: &str) -> Run {
             (import "wasi_snapshot_preview1" "fd_read" (func $read (param i32 i32 i32 i32) (result i32)))
             (import "wasi_snapshot_preview1" "fd_write" (func $write (param i32 i32 i32 i32) (result i32)))
             (import "wasi_snapshot_preview1" "fd_write" (func $write_again (param i32 i32 i32 i32) (result i32)))
+            (import "wasi_snapshot_preview1" "path_filestat_get" (func $stat (param i32 i32 i32 i32 i32) (result i32)))
             (import "wasi_snapshot_preview1" "path_open"
                 (func $open (param i32 i32 i32 i32 i32 i64 i64 i32 i32) (result i32)))
             (import "wasi_snapshot_preview1" "path_unlink_file" (func $unlink (param i32 i32 i32) (result i32)))
@@ -112,6 +113,17 @@ async fn a_large_file_can_be_read_at_once() {
     );
     run.grants.dirs = vec![grant(dir.path())];
     assert_eq!(run.alone().await.outcome, GuestOutcome::Completed(String::new()));
+}
+
+#[test]
+async fn the_empty_root_can_be_looked_up_but_nothing_in_it_can() {
+    for (path, exists) in [(".", true), ("./", true), ("./a", false), ("a/..", false), ("..", false)] {
+        let length = path.len();
+        let stat =
+            format!("(call $stat (i32.const 3) (i32.const 0) (i32.const 0) (i32.const {length}) (i32.const 16))");
+        let run = program(&format!(r#"(data (i32.const 0) "{path}")"#), &format!("(call $exit {stat})"));
+        assert_eq!(matches!(run.alone().await.outcome, GuestOutcome::Completed(_)), exists, "{path}");
+    }
 }
 
 #[test]

@@ -21,6 +21,7 @@ use super::position::{Direction, Place};
 use super::streams::{FileReader, FileWriter, open_stream};
 use super::tmp;
 use crate::grants::DirGrant;
+use crate::guest_path::is_dot;
 use crate::limits::Limits;
 use crate::limits::write::Charge;
 use crate::output::denials::{Access, Denials};
@@ -287,6 +288,9 @@ impl HostDescriptor for Files<'_> {
     }
 
     async fn stat_at(&mut self, fd: Fd, flags: PathFlags, path: String) -> FsResult<DescriptorStat> {
+        if is_root(&fd) && is_dot(&path) {
+            return self.stat(fd).await;
+        }
         let lookup = self.begin_lookup(fd, path).await?;
         let found = self.gate.threads.scope(self.inner.stat_at(lookup.dir(), flags, lookup.path.clone())).await;
         self.end_lookup(&lookup, found)
@@ -421,6 +425,9 @@ impl HostDescriptor for Files<'_> {
     }
 
     async fn metadata_hash_at(&mut self, fd: Fd, flags: PathFlags, path: String) -> FsResult<MetadataHashValue> {
+        if is_root(&fd) && is_dot(&path) {
+            return self.metadata_hash(fd).await;
+        }
         let lookup = self.begin_lookup(fd, path).await?;
         let found =
             self.gate.threads.scope(self.inner.metadata_hash_at(lookup.dir(), flags, lookup.path.clone())).await;

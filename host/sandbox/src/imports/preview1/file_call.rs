@@ -6,6 +6,7 @@ use wiggle::{GuestMemory, GuestPtr};
 
 use super::renumber::occupy_target;
 use crate::attempt::state::Host;
+use crate::guest_path::is_dot;
 use crate::imports::files::path::{MAX_DEPTH, MAX_LINK_DEPTH, MAX_PATH, is_too_long};
 use crate::imports::files::system::SystemFile;
 use crate::limits::write::{Charge, WriteRefused};
@@ -180,7 +181,11 @@ impl<'a> FileCall<'a> {
         for path in self.paths {
             check_size(host, memory, path.text, MAX_DEPTH)?;
             if host.builtin_dirs.is_root(path.dir) {
-                host.attempt.denials.deny_path(self.effect.access(), &read_lossy(memory, path.text));
+                let text = read_lossy(memory, path.text);
+                if matches!(self.effect, Effect::Stat { .. }) && is_dot(&text) {
+                    continue;
+                }
+                host.attempt.denials.deny_path(self.effect.access(), &text);
                 return Err(Errno::Noent.into());
             }
             if let Effect::Open { follow, .. } = self.effect {
