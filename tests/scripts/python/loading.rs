@@ -71,6 +71,11 @@ fn a_script_that_cannot_be_imported_never_replaces_the_working_version() {
         ("open('/data/settings')\nfrom json import missing_4", "missing_4", "a.py:2"),
         ("import socket; socket.create_connection(('db', 1))\nimport missing_5", "missing_5", "a.py:2"),
         ("import sys; sys.stdin.read()\nimport ctypes", "add `handler = \"external\"` to [jobs.a]", "a.py:2"),
+        (
+            "try: import ctypes\nexcept ImportError: raise ValueError('no driver')",
+            "no driver. The standard library's `_ctypes` is not available in the sandbox",
+            "a.py:2",
+        ),
     ] {
         project.script("a.py", &format!("{top_level}\n{broken}"));
         let reason = await_reason(&project, problem);

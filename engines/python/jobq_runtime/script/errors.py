@@ -53,16 +53,28 @@ def advice_for(error: BaseException) -> str | None:
         return "A second process is not available in the sandbox"
     if isinstance(error, AttributeError) and any(error.obj is sys.modules.get(name, name) for name in SYSTEM_MODULES):
         return f"Unless `{error.name}` is misspelt, it is not available in the sandbox"
-    if not isinstance(error, ModuleNotFoundError) or not error.name or extensions.cause_of(error):
+    if extensions.cause_of(error):
         return None
-    if error.name.partition(".")[0] in sys.stdlib_module_names:
-        return f"That part of the standard library is not available in the sandbox. {extensions.REMEDY}"
+    if module := missing_standard_module(error):
+        return f"The standard library's `{module}` is not available in the sandbox. {extensions.REMEDY}"
+    if not isinstance(error, ModuleNotFoundError) or not error.name:
+        return None
     if archive.PROJECT in sys.path:
         return "If it belongs to a package from PyPI, add that to `dependencies` in pyproject.toml"
     return (
         "To import your own modules or pure Python packages, keep the script in jobs/ beside a pyproject.toml, "
         "and run the bundle that `jobq plugin build` makes of it"
     )
+
+
+def missing_standard_module(error: BaseException | None) -> str | None:
+    """A library may catch the failed import and raise an error of its own, so this also searches the error's context."""
+    while error is not None:
+        name = error.name if isinstance(error, ModuleNotFoundError) else None
+        if name and name.partition(".")[0] in sys.stdlib_module_names:
+            return name
+        error = error.__context__
+    return None
 
 
 def is_shown(code) -> bool:
