@@ -31,7 +31,8 @@ main() {
     (build_module)
 
     say "runtime"
-    node --no-warnings bundle.js >"$cache/runtime.js"
+    # bundle.js records the names of the globals. Node 20 needs this option to have `WebSocket`.
+    node --no-warnings --experimental-websocket bundle.js >"$cache/runtime.js"
     wizer precompile /dev/null <"$cache/runtime.js" >"$cache/runtime.bytecode"
     wizer initialize "$cache/initialized.wasm" <"$cache/runtime.bytecode"
 

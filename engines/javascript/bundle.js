@@ -53,6 +53,7 @@ function generated(name) {
   if (name === '#native') return 'export const { attempt, http, interpreter, intl, io, reuse, sockets, upstream, workflow } = native'
   if (name === '#implementations') return implementations()
   if (name === '#node-exports') return json(nodeExports())
+  if (name === '#node-globals') return json(Object.getOwnPropertyNames(globalThis))
   if (name === '#methods') return json(METHODS)
   if (name === '#status-codes') return json(STATUS_CODES)
   return PARTS[name]

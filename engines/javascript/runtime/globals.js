@@ -15,6 +15,7 @@ import structuredClone from '__wasm_rquickjs_builtin/structured_clone'
 import { webcrypto } from '__wasm_rquickjs_builtin/web_crypto'
 import { defineGlobals } from './core/define-globals.js'
 import { prepareStackTrace } from './core/stack.js'
+import { explainMissingGlobals } from './node/unavailable.js'
 import { Blob, File, FormData } from './web/blob.js'
 import { CompressionStream, DecompressionStream } from './web/compression.js'
 import { fetch } from './web/fetch/fetch.js'
@@ -51,6 +52,8 @@ defineGlobals({
   URL,
   URLSearchParams,
 })
+
+explainMissingGlobals()
 
 Error.prepareStackTrace = prepareStackTrace
 // Twice Node's limit, because the frames that are left out count too.

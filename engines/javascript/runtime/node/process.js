@@ -1,7 +1,9 @@
 // `process`.
 
 import EventEmitter from 'node:events'
+import { interpreter } from '#native'
 import { now } from '../core/clock.js'
+import { hasHost } from '../core/effects.js'
 import { failAttempt, nextTick } from '../core/microtasks.js'
 import { environment } from './environment.js'
 import { writeLog, writeOutput } from './output.js'
@@ -15,6 +17,18 @@ const nanoseconds = () => BigInt(Math.round(now() * 1e6))
 function hrtime([seconds, nanos] = [0, 0]) {
   const elapsed = Number(nanoseconds()) - seconds * 1e9 - nanos
   return [Math.floor(elapsed / 1e9), elapsed % 1e9]
+}
+
+function rss() {
+  hasHost('reads its memory usage')
+  return interpreter.memorySize()
+}
+
+/** The heap has no region of its own, so it can use all of the instance's memory that the buffers don't. */
+function memoryUsage() {
+  const total = rss()
+  const [heapUsed, buffers] = interpreter.heapUsage()
+  return { rss: total, heapTotal: total - buffers, heapUsed, external: buffers, arrayBuffers: buffers }
 }
 
 function exit(code = 0) {
@@ -55,6 +69,7 @@ export const process = Object.assign(new EventEmitter(), {
   exitCode: undefined,
   features: {},
   hrtime: Object.assign(hrtime, { bigint: nanoseconds }),
+  memoryUsage: Object.assign(memoryUsage, { rss }),
   nextTick,
   pid: 1,
   platform: 'linux',
@@ -67,7 +82,7 @@ export const process = Object.assign(new EventEmitter(), {
 })
 
 // Libraries test for most other members, such as `getuid`, so those stay undefined.
-for (const name of ['abort', 'chdir', 'cpuUsage', 'kill', 'loadEnvFile', 'memoryUsage', 'resourceUsage']) {
+for (const name of ['abort', 'chdir', 'cpuUsage', 'kill', 'loadEnvFile', 'resourceUsage']) {
   process[name] = placeholder(`process.${name}`)
 }
 

@@ -1,5 +1,8 @@
 // Stand-ins for the parts of Node that the engine lacks. They can be imported, and throw when they are used.
 
+import { interpreter } from '#native'
+import NODE_GLOBALS from '#node-globals'
+
 const REMEDIES = [
   [/^(child_process|cluster|worker_threads)\b/, 'it has no processes or threads'],
   [/^http2\b/, 'use fetch'],
@@ -26,4 +29,11 @@ export function placeholder(name) {
       return typeof key === 'symbol' || key === 'then' || key in target ? target[key] : placeholder(`${name}.${key}`)
     },
   })
+}
+
+/** A global can't have a placeholder, because libraries test for it to choose a fallback. */
+export function explainMissingGlobals() {
+  const note = ': this global of Node is not available in the sandbox; upgrade or replace the code that needs it'
+  const missing = NODE_GLOBALS.filter((name) => !(name in globalThis))
+  interpreter.setUndefinedNameNotes(Object.fromEntries(missing.map((name) => [name, note])))
 }

@@ -39,8 +39,25 @@ const noPermissions = (syscall) => ({
 /** Whether ignoring `mode` would let other users read a new file. They can't enter the attempt's own /tmp. */
 const wouldExpose = (path, mode) => (mode & 0o004) === 0 && !/^\/tmp\/(?!.*\.\.\/)/.test(path)
 
+/** The bundler's `__dirname`. The files that were beside a module's source don't come with the bundle. */
+const NOT_BUNDLED = /^\/not-bundled(\/|$)/
+
+/** Makes a function's error say why a file is missing, if that is because it wasn't bundled. */
+function explainingUnbundledFiles(call) {
+  return (...args) => {
+    const result = call(...args)
+    const error = result?.error ?? result
+    if (error?.code === 'ENOENT' && NOT_BUNDLED.test(error.path)) {
+      const reason = "a file beside a module's source isn't bundled and is not available in the sandbox"
+      error.message = `ENOENT: ${reason}, ${error.syscall}`
+    }
+    return result
+  }
+}
+
 function fileFunctions() {
-  const files = guard(upstream.fs_native, /./, () => {
+  const explaining = Object.entries(upstream.fs_native).map(([name, call]) => [name, explainingUnbundledFiles(call)])
+  const files = guard(Object.fromEntries(explaining), /./, () => {
     requireHost('uses files')
     throwIfFailed()
   })

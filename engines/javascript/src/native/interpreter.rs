@@ -8,6 +8,8 @@ unsafe extern "C" {
     fn JS_SetAsyncContext(runtime: *mut qjs::JSRuntime, value: qjs::JSValue);
     fn JS_GetPendingJobAsyncContext(runtime: *mut qjs::JSRuntime) -> qjs::JSValue;
     fn JS_GetLastRegExpMatch(runtime: *mut qjs::JSRuntime, offsets: &mut [i32; 22]) -> qjs::JSValue;
+    fn JS_GetHeapUsage(runtime: *mut qjs::JSRuntime, objects: &mut usize, buffers: &mut usize);
+    fn JS_SetUndefinedNameNotes(context: *mut qjs::JSContext, notes: qjs::JSValue);
 }
 
 #[rquickjs::module(rename_types = "camelCase")]
@@ -65,6 +67,29 @@ pub(super) mod functions {
         let input =
             unsafe { Value::from_raw(ctx.clone(), super::JS_GetLastRegExpMatch(runtime::raw(&ctx), &mut offsets)) };
         List((input, offsets.to_vec()))
+    }
+
+    /// Returns the size of the instance's memory in bytes.
+    #[rquickjs::function]
+    pub fn memory_size() -> f64 {
+        core::arch::wasm32::memory_size::<0>() as f64 * 65536.0
+    }
+
+    /// Returns the bytes that QuickJS has allocated for everything but array buffers, and those of the array buffers.
+    #[rquickjs::function]
+    pub fn heap_usage(ctx: Ctx<'_>) -> List<(usize, usize)> {
+        let mut objects = 0;
+        let mut buffers = 0;
+        // SAFETY: the runtime is valid.
+        unsafe { super::JS_GetHeapUsage(runtime::raw(&ctx), &mut objects, &mut buffers) };
+        List((objects, buffers))
+    }
+
+    /// Makes QuickJS append `notes[NAME]`, which must be a string, to the error "NAME is not defined".
+    #[rquickjs::function]
+    pub fn set_undefined_name_notes<'js>(ctx: Ctx<'js>, notes: Object<'js>) {
+        // SAFETY: the function takes a reference of its own.
+        unsafe { super::JS_SetUndefinedNameNotes(ctx.as_raw().as_ptr(), notes.as_raw()) };
     }
 
     /// Declares and runs a module whose code finds `exports` in `import.meta`.

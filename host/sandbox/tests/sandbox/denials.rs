@@ -47,6 +47,7 @@ async fn components_and_core_modules_log_the_same() {
             (&["mkdir", "/out/a"], "denied a change to /out/a: no directory is granted there"),
             (&["write", "out.txt", "1"], "denied a change to /out.txt: the root directory, where relative paths"),
             (&["write", "/dev/stdout", "1"], "denied a change to /dev/stdout: no grant can provide it"),
+            (&["count", "/not-bundled"], "denied a listing of /not-bundled: a bundle doesn't have the files"),
             (&["write", "/data/../a", "1"], "denied a change to /data/../a: a path can't leave /data"),
             (&["count", "/data/up"], "denied a listing of /data/up: a path can't leave /data"),
             (&["mkdir", "/tmp/../a"], "denied a change to /tmp/../a: a path can't leave /tmp"),

@@ -10,9 +10,6 @@ const MAX_ERRORS = 100
 /** These have their own place in the text. */
 const SHOWN_ELSEWHERE = ['cause', 'errors', 'message', 'name', 'stack']
 
-/** `WebAssembly` has to stay undefined, because libraries test for it to choose a fallback. */
-const WEBASSEMBLY_REMEDY = 'WebAssembly is not available in the sandbox; upgrade or replace the package that needs it'
-
 /**
  * Returns an error with its stack, its own fields and its causes, or any other value as Node prints it.
  * @param {unknown} thrown
@@ -23,7 +20,7 @@ export const describe = (thrown) => (thrown instanceof Error ? describeError(thr
 function describeError(error, depth) {
   // The stack begins with the name and message that the error had when it was created, which may have changed.
   const frames = String(error.stack).match(/^ {4}at .*/gm) ?? []
-  let text = [headline(error), ...frames].join('\n')
+  let text = [String(error), ...frames].join('\n')
   if (depth === MAX_DEPTH) return text
 
   const fields = Object.entries(error).filter(
@@ -36,12 +33,6 @@ function describeError(error, depth) {
     for (const cause of causes) text += describeCause('errors', cause, depth)
   }
   return text
-}
-
-/** @param {Error} error */
-function headline(error) {
-  const text = String(error)
-  return text === 'ReferenceError: WebAssembly is not defined' ? `${text}: ${WEBASSEMBLY_REMEDY}` : text
 }
 
 /** @type {(label: string, cause: unknown, depth: number) => string} */

@@ -12,10 +12,7 @@ import { checkHeader, combineHeaders } from './http-headers.js'
 import { checkTlsOptions } from './tls-options.js'
 
 /** The host pools and verifies connections for all job types alike. */
-const PER_REQUEST_TLS = {
-  ca: "a request's own certificate authorities (add them to the host's instead)",
-  checkServerIdentity: 'custom checks of the certificate',
-}
+const PER_REQUEST_TLS = { ca: "a request's own certificate authorities (add them to the host's instead)" }
 
 const BODILESS_METHODS = ['GET', 'HEAD', 'DELETE', 'OPTIONS', 'TRACE']
 

@@ -4,15 +4,12 @@ import { Buffer } from 'node:buffer'
 import { nextTick } from '../../core/microtasks.js'
 import { isIP } from './net.js'
 import { connectArguments, HAND_OVER, ON_CONNECTED, Socket } from './socket.js'
-import { checkTlsOptions } from './tls-options.js'
+import { checkServerIdentity, checkTlsOptions } from './tls-options.js'
 
 /** Node's code for each case of the host's `tls-error`. */
 const CODES = { invalid: 'ERR_TLS_INVALID_STATE', certificate: 'UNABLE_TO_VERIFY_LEAF_SIGNATURE', handshake: 'EPROTO' }
 
 const ALWAYS_VERIFIED = 'jobq verifies certificates even with `rejectUnauthorized: false`; pass the issuer as `ca`'
-
-/** The host doesn't reveal the certificate, so a function can't examine it. */
-const CUSTOM_CHECK = { checkServerIdentity: 'custom checks of the certificate' }
 
 export class TLSSocket extends Socket {
   encrypted = true
@@ -24,13 +21,15 @@ export class TLSSocket extends Socket {
   constructor(socket, options = {}) {
     super(options)
     this.#options = { ...options.secureContext?.options, ...options }
-    checkTlsOptions(this.#options, options.checkServerIdentity === checkServerIdentity ? {} : CUSTOM_CHECK)
+    checkTlsOptions(this.#options)
     this.servername = options.servername
     if (socket) this.#upgrade(socket)
   }
 
   #upgrade(socket) {
-    if (!(socket instanceof Socket)) throw new TypeError('TLS in a handler needs a socket from `node:net`')
+    if (!(socket instanceof Socket)) {
+      throw new TypeError('TLS over a stream other than a socket from `node:net` is not available in the sandbox')
+    }
     this.connecting = true
     const fail = (error) => this.destroy(error)
     const takeOver = () => {
@@ -83,9 +82,6 @@ export function createSecureContext(options = {}) {
   return { options }
 }
 
-/** Stands for the default check, which the host makes. */
-export function checkServerIdentity() {
-  throw new Error('tls.checkServerIdentity is not available in the sandbox: jobq checks the name itself')
-}
+export { checkServerIdentity }
 
 export default { checkServerIdentity, connect, createSecureContext, TLSSocket }

@@ -9,6 +9,9 @@ use crate::imports::files::path::{MAX_DEPTH, MAX_LINK_DEPTH};
 /// The directories that only the kernel can fill. No grant can provide their files.
 const KERNEL_DIRS: [&str; 3] = ["/dev", "/proc", "/sys"];
 
+/// What `__dirname` is in a JavaScript bundle.
+const NOT_BUNDLED: &str = "/not-bundled";
+
 /// The cause of a denial. Operations that were denied for equal reasons share one line in the log.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Reason {
@@ -18,6 +21,8 @@ pub(super) enum Reason {
     EmptyRoot,
     /// The path is in one of [`KERNEL_DIRS`].
     KernelFile,
+    /// The path is in [`NOT_BUNDLED`].
+    NotBundled,
     /// The path is in the read-only grant at the guest path `dir`.
     ReadOnly { dir: String },
     /// The path starts in the directory at the guest path `dir`, and leaves it.
@@ -33,6 +38,9 @@ impl Reason {
     pub(super) fn outside_grants(access: Access, path: &str) -> Self {
         if is_in_any(path, &KERNEL_DIRS) {
             return Self::KernelFile;
+        }
+        if is_in_any(path, &[NOT_BUNDLED]) {
+            return Self::NotBundled;
         }
         match directory(access, path) {
             "/" => Self::EmptyRoot,
@@ -63,6 +71,7 @@ impl Reason {
                 "no grant can provide it; a guest can only open /dev/null, /dev/zero, /dev/random and /dev/urandom"
                     .to_owned()
             }
+            Self::NotBundled => "a bundle doesn't have the files that were beside its modules' sources".to_owned(),
             Self::ReadOnly { dir } => format!(
                 "{dir} is read-only; it needs `write = true` in its entry of `dirs` under `{table}` in jobq.toml"
             ),
