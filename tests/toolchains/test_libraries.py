@@ -2,6 +2,7 @@
 
 import functools
 import json
+import re
 import secrets
 import shutil
 import subprocess
@@ -23,7 +24,13 @@ CHECKS = [
     pytest.param(path, name, expected, id=f"{path}/{name}")
     for path, spec in SPECS.items()
     for name, expected in spec.get("checks", {}).items()
+    if "load_error" not in expected
 ]
+LOAD_ERRORS = {
+    path: checks
+    for path, spec in SPECS.items()
+    if (checks := {name: expected for name, expected in spec.get("checks", {}).items() if "load_error" in expected})
+}
 
 
 class Application:
@@ -104,6 +111,17 @@ def test_build_error(build, path):
         assert text in built.stdout + built.stderr
 
 
+@pytest.mark.parametrize("path", LOAD_ERRORS)
+def test_load_errors(build, path):
+    _, built = build(path)
+    assert built.returncode != 0
+    errors = dict(re.findall(r"^error: `plugins/(\w+)\.\w+` cannot be loaded: (.*?)(?=^error: |\Z)", built.stderr, re.M | re.S))
+    assert errors.keys() == LOAD_ERRORS[path].keys(), built.stderr
+    for check, expected in LOAD_ERRORS[path].items():
+        assert expected["load_error"] in errors[check]
+        assert_offers_a_worker(errors[check], expected)
+
+
 @pytest.mark.parametrize("path, check, expected", CHECKS)
 def test_check(jobq, servers, authority, build, path, check, expected, tmp_path, pytestconfig):
     reuse = pytestconfig.getoption("--reuse")
@@ -176,8 +194,15 @@ def assert_log_and_outcome(attempt: dict, expected: dict) -> None:
         assert any(text in line["message"] for line in attempt["log"])
     if "error" in expected:
         assert expected["error"] in (attempt["error"] or "")
+        assert_offers_a_worker(attempt["error"], expected)
     else:
         assert attempt["outcome"] == expected.get("outcome", "completed"), attempt["error"]
+
+
+def assert_offers_a_worker(error: str, expected: dict) -> None:
+    """The manual says of each failing library whether its error suggests an external handler."""
+    if "library" in expected:
+        assert ('add `handler = "external"`' in error) == expected.get("offers_worker", True), error
 
 
 def assert_keeps_its_snapshot(stderr: str, expected_note: str | None) -> None:

@@ -6,6 +6,7 @@ mod commands;
 mod http;
 mod json;
 mod json_samples;
+mod libraries;
 mod markdown;
 mod metrics;
 mod objects;
@@ -45,6 +46,11 @@ fn the_json_page_is_up_to_date() {
 #[test]
 fn the_metrics_page_is_up_to_date() {
     check("metrics", "a daemon's metrics", &metrics::page());
+}
+
+#[test]
+fn the_libraries_page_is_up_to_date() {
+    check("libraries", "tests/toolchains/libraries", &libraries::page());
 }
 
 fn openapi() -> Value {

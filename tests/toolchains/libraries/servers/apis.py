@@ -8,6 +8,9 @@ POST /openai/embeddings         returns one vector
 POST /openai/files              describes the uploaded file
 POST /anthropic/v1/messages     repeats the last message, as events if `stream` is set
 POST /slack/chat.postMessage    repeats the message; the token is `xoxb-test`
+POST /sentry/RUN/…/envelope/    stores the event in an envelope
+GET  /sentry/RUN                returns that event
+POST /twilio/…/Messages.json    repeats the message; the login is `AC123` with `token`
 GET  /push                      the keys of a Web Push subscription
 POST /push                      verifies and decrypts a notification
 POST /unzip                     returns the SHA-256 of each file in a ZIP archive
@@ -24,7 +27,7 @@ import zipfile
 
 import http_ece
 import jwt
-from aiohttp import web
+from aiohttp import BasicAuth, web
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
@@ -33,6 +36,7 @@ PUSH_KEY = ec.generate_private_key(ec.SECP256R1())
 PUSH_SECRET = os.urandom(16)
 
 routes = web.RouteTableDef()
+sentry_events: dict[str, dict] = {}
 
 
 def application() -> web.Application:
@@ -125,6 +129,27 @@ async def post_message(request: web.Request) -> web.Response:
     if request.headers["Authorization"] != "Bearer xoxb-test":
         return web.json_response({"ok": False, "error": "invalid_auth"})
     return web.json_response({"ok": True, "message": dict(await request.post())})
+
+
+@routes.post("/sentry/{run}/api/1/envelope/")
+async def store_event(request: web.Request) -> web.Response:
+    _, item, payload, *_ = map(json.loads, (await request.read()).splitlines())
+    if item["type"] == "event":
+        sentry_events[request.match_info["run"]] = payload
+    return web.json_response({})
+
+
+@routes.get("/sentry/{run}")
+async def stored_event(request: web.Request) -> web.Response:
+    return web.json_response(sentry_events[request.match_info["run"]])
+
+
+@routes.post("/twilio/2010-04-01/Accounts/AC123/Messages.json")
+async def send_text(request: web.Request) -> web.Response:
+    if request.headers["Authorization"] != BasicAuth("AC123", "token").encode():
+        return web.json_response({"message": "Authenticate"}, status=401)
+    form = await request.post()
+    return web.json_response({"body": form["Body"], "to": form["To"]}, status=201)
 
 
 @routes.get("/push")

@@ -1,0 +1,5 @@
+// Downloads a page.
+
+import got from 'got'
+
+export const handle = ({ servers }) => got(`${servers.httpbin}/robots.txt`).text()
