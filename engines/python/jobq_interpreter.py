@@ -28,6 +28,7 @@ from wit_world.imports import (  # noqa: F401 - the bindings can only be importe
     tcp,
     tcp_create_socket,
     tls,
+    trace,
     workflow,
 )
 

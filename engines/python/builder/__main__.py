@@ -57,7 +57,8 @@ def build(cache_directory: Path, output: Path) -> None:
 
 def start_runtime(guest: Guest, archives: list[bytes], extension_modules: list[str]) -> bytes:
     """Returns the memory with which every instance of the engine starts."""
-    guest.execute("import sys, _libc_hooks; _libc_hooks.set_sealed(True)")
+    # Until `_signal` is imported, Python prints an error for each signal of `component.sampling` instead of ignoring it.
+    guest.execute("import sys, _libc_hooks, _signal; _libc_hooks.set_sealed(True)")
     for name in BOOTSTRAP:
         source = (ENGINE / f"jobq_runtime/files/{name}.py").read_text(encoding="utf-8")
         module = f"jobq_runtime.files.{name}"

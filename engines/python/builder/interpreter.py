@@ -1,13 +1,14 @@
 """Links CPython and the extension modules with componentize-py. The result has no runtime yet."""
 
 import json
+import runpy
 import shutil
 import tempfile
 from pathlib import Path
 
 from . import ENGINE, cache
 from .commands import run
-from .component import bytes_leak, exceptions, hooks
+from .component import bytes_leak, exceptions, hooks, sampling
 
 ENTRY_POINT = ENGINE / "jobq_interpreter.py"
 WIT = ENGINE / "wit"
@@ -20,7 +21,7 @@ LIBRARY_SUFFIX = ".cpython-314-wasm32-wasi.so"
 def link(libraries: dict[str, Path], cache_directory: Path) -> Path:
     """Returns a directory with `interpreter.wasm`, and with the sources of its standard library in `stdlib/`."""
     inputs = [ENTRY_POINT, *WIT_DEPENDENCIES, *sorted(WIT.rglob("*.wit")), ENGINE / "tools.txt", *libraries.values()]
-    inputs += [Path(module.__file__) for module in (bytes_leak, exceptions, hooks)]
+    inputs += [Path(module.__file__) for module in (bytes_leak, exceptions, hooks, sampling)]
     key = cache.digest(Path(__file__).read_bytes(), *(file.read_bytes() for file in inputs))
     contents = {module: file.read_bytes() for module, file in libraries.items()}
     return cache.ensure(cache_directory / f"interpreter-{key}", lambda directory: link_into(directory, contents))
@@ -33,6 +34,8 @@ def link_into(directory: Path, libraries: dict[str, bytes]) -> None:
         component = hooks.connect(component, json.loads((work / "hooks.json").read_text()))
         (work / "stdlib").rename(directory / "stdlib")
 
+    opcodes = runpy.run_path(str(directory / "stdlib/_opcode_metadata.py"))["_specialized_opmap"]
+    component = sampling.add(component, opcodes)
     for library in filter(exceptions.uses_exceptions, libraries.values()):
         component = exceptions.restore_code(component, library)
     (directory / "interpreter.wasm").write_bytes(bytes_leak.fix(component))

@@ -27,14 +27,14 @@ def run(extension_modules: list[str]) -> None:
     sys.modules["mmap"] = memory_maps
 
     from . import c_library, environment, event_loop, extensions, iconv, key_derivation, local_time, logs, lost_work
-    from . import shutdown, threads
+    from . import samples, shutdown, threads
     from .files import permissions
     from .sqlite import connection as sqlite
 
     shrink_buffers()
     for layer in (c_library, local_time, environment, permissions, sqlite):
         layer.install()
-    for layer in (event_loop, iconv, key_derivation, logs, lost_work, shutdown, threads):
+    for layer in (event_loop, iconv, key_derivation, logs, lost_work, samples, shutdown, threads):
         layer.install()
     extensions.install(extension_modules)
 

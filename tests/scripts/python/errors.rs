@@ -6,9 +6,20 @@ use super::support::{handler, project, returning};
 fn a_timeout_tells_computing_from_waiting() {
     let project = project("timeout = \"1s\"");
     let computing = project.python(&handler("    while True: pass")).error("timed_out");
-    assert!(computing.ends_with("at <Python code>"), "{computing}");
-    let waiting = project.python(&handler("    import time; time.sleep(3600)")).error("timed_out");
-    assert!(waiting.contains("while waiting"), "{waiting}");
+    assert!(computing.ends_with("at handle (a.py:2)"), "{computing}");
+    let source = handler("    for _ in range(100_000): pass\n    import time; time.sleep(3600)");
+    let waiting = project.python(&source).error("timed_out");
+    assert!(waiting.ends_with("while waiting in a host call"), "{waiting}");
+}
+
+#[test]
+fn running_out_of_fuel_shows_the_line() {
+    let project = project("fuel = 3_000_000_000");
+    for statement in ["while True: pass", "(count := lambda n: n and count(n - 1) + count(n - 1))(100)"] {
+        let source = format!("def spin():\n    {statement}\n{}", returning("spin()"));
+        let error = project.python(&source).error("out_of_fuel");
+        assert!(error.contains("(a.py:2)"), "{error}");
+    }
 }
 
 #[test]

@@ -8,7 +8,7 @@ PREAMBLE_SIZE = 8
 CORE_MODULE, CORE_INSTANCE, ALIAS, CANON = 1, 2, 6, 8
 
 # Ids of the sections of a core module.
-CUSTOM, TYPE, IMPORT, FUNCTION, MEMORY, EXPORT, START, CODE, DATA, TAG = 0, 1, 2, 3, 5, 7, 8, 10, 11, 13
+CUSTOM, TYPE, IMPORT, FUNCTION, MEMORY, GLOBAL, EXPORT, START, CODE, DATA, TAG = 0, 1, 2, 3, 5, 6, 7, 8, 10, 11, 13
 
 # Kinds of imports and exports.
 FUNCTION_KIND, TABLE_KIND, MEMORY_KIND, GLOBAL_KIND = range(4)
@@ -96,14 +96,14 @@ class Module:
     def bodies(self) -> dict[int, bytes]:
         """Returns the code of each function that the module defines, by its index."""
         reader = Reader(self.get(CODE))
-        first = self._imported_functions()
+        first = self._imported(FUNCTION_KIND)
         return {first + position: reader.sized() for position in range(reader.number())}
 
     def set_bodies(self, bodies: dict[int, bytes]) -> None:
         self.set(CODE, vector([sized(body) for body in bodies.values()]))
 
     def type_of(self, function: int) -> int:
-        return self._function_types()[function - self._imported_functions()]
+        return self._function_types()[function - self._imported(FUNCTION_KIND)]
 
     def parameter_count(self, type: int) -> int:
         """Supports only function types of numbers, in which each parameter and each result takes one byte."""
@@ -131,18 +131,25 @@ class Module:
         self.set(FUNCTION, vector([number(type) for type in types]))
         self.set_bodies(bodies | {function: make_wrapper(moved), moved: bodies[function]})
 
+    def add_global(self, definition: bytes) -> int:
+        """Returns the index of the new global."""
+        reader = Reader(self.get(GLOBAL))
+        count = reader.number()
+        self.set(GLOBAL, number(count + 1) + reader.rest() + definition)
+        return self._imported(GLOBAL_KIND) + count
+
     def _function_types(self) -> list[int]:
         reader = Reader(self.get(FUNCTION))
         return [reader.number() for _ in range(reader.number())]
 
-    def _imported_functions(self) -> int:
+    def _imported(self, wanted_kind: int) -> int:
         reader = Reader(self.get(IMPORT))
         count = 0
         for _ in range(reader.number()):
             reader.sized()  # The module.
             reader.sized()  # The name.
             kind = reader.number()
-            count += kind == FUNCTION_KIND
+            count += kind == wanted_kind
             if kind != MEMORY_KIND:
                 reader.number()  # The type.
             if kind == GLOBAL_KIND:

@@ -33,8 +33,12 @@ def explain(error: BaseException) -> str:
     if native := extensions.cause_of(error):
         headline = str(native)
     frames = [(frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__)]
-    lines = [f"    at {code.co_name} ({shown(code.co_filename)}:{line})" for code, line in frames if is_shown(code)]
+    lines = [frame_line(code, line) for code, line in frames if is_shown(code)]
     return "\n".join([headline, *lines[::-1][:MAX_FRAMES]])
+
+
+def frame_line(code, line: int) -> str:
+    return f"    at {code.co_name} ({shown(code.co_filename)}:{line})"
 
 
 def add_advice(error: BaseException) -> None:
@@ -59,6 +63,8 @@ def advice_for(error: BaseException) -> str | None:
         return f"The standard library's `{module}` is not available in the sandbox. {extensions.REMEDY}"
     if not isinstance(error, ModuleNotFoundError) or not error.name:
         return None
+    if is_beside_handler(error.name):
+        return "A bundle has another handler only if its code names it; add an `import` statement for that handler"
     if archive.PROJECT in sys.path:
         return "If it belongs to a package from PyPI, add that to `dependencies` in pyproject.toml"
     return (
@@ -75,6 +81,12 @@ def missing_standard_module(error: BaseException | None) -> str | None:
             return name
         error = error.__context__
     return None
+
+
+def is_beside_handler(module: str) -> bool:
+    package = sys.modules.get(module.rpartition(".")[0])
+    handler_dir = sys.argv[0].rpartition("/")[0]
+    return handler_dir in getattr(package, "__path__", ())
 
 
 def is_shown(code) -> bool:

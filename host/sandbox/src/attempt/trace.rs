@@ -51,12 +51,13 @@ pub(crate) async fn frames(error: &Error, debug_info: Option<&Arc<DebugInfo>>, h
 
 /// Formats the stack of a script that `error` has ended. Its WebAssembly frames would show only the engine, so this
 /// uses the frames that the engine last `reported`. Those may be milliseconds old, which is good enough to find a long
-/// computation, but would mislead about any other trap.
+/// computation, but would mislead about a wait or any other trap.
 pub(crate) fn script_frames(error: &Error, language: &Language, reported: &str) -> String {
     let is_exhausted = error.is::<Interrupt>() || error.downcast_ref() == Some(&Trap::OutOfFuel);
-    if !is_exhausted {
+    let was_computing = error.is::<WasmBacktrace>();
+    if !is_exhausted || !was_computing {
         String::new()
-    } else if reported.is_empty() && error.is::<WasmBacktrace>() {
+    } else if reported.is_empty() {
         format!("\n    at {}", language.unreported_frame)
     } else {
         script_lines(reported)
