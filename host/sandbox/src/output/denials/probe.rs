@@ -9,8 +9,21 @@ use std::path::Path;
 use super::access::Access;
 use crate::guest_path::{is_in_any, relative};
 
-/// The directories in which runtimes look for optional files.
-const SYSTEM_DIRS: [&str; 9] = ["/bin", "/dev", "/etc", "/lib", "/lib64", "/proc", "/sbin", "/sys", "/usr"];
+/// The directories of Linux and macOS in which runtimes and libraries look for optional files.
+const SYSTEM_DIRS: [&str; 12] = [
+    "/bin",
+    "/dev",
+    "/etc",
+    "/lib",
+    "/lib64",
+    "/proc",
+    "/sbin",
+    "/sys",
+    "/usr",
+    "/Library",
+    "/Network/Library",
+    "/System",
+];
 
 /// The directories below [`SYSTEM_DIRS`] in which applications keep their own files.
 const APPLICATION_DIRS: [&str; 2] = ["/dev/shm", "/usr/src"];
@@ -85,6 +98,7 @@ mod tests {
             (Access::Lookup, "/"),
             (Access::Lookup, "/etc/mime.types"),
             (Access::Lookup, "/usr/share/mime/globs2"),
+            (Access::Lookup, "/Library/Fonts"),
             (Access::Lookup, "/opt/go/lib/time/zoneinfo.zip"),
             (Access::Lookup, "/home/ana/.aws/config"),
             (Access::Lookup, "/build/app/handler.py"),
