@@ -16,7 +16,9 @@ import plugin_dir
 import project_files
 from application import Application
 from bytecode import Compiler
+from entry_points import EntryPoints
 from errors import BuildError
+from notes import Notes
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -25,6 +27,8 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--code-cache", type=Path, required=True, help="the directory with the engine's native code")
     parser.add_argument("--settings", type=Path, help="jobq.toml, which names the files of secrets")
     parser.add_argument("--private", type=Path, action="append", default=[], help="a path that no bundle may contain")
+    parser.add_argument("--database", type=Path, help="the queue's SQLite file")
+    parser.add_argument("--only-new-notes", action="store_true", help="don't repeat the notes of the previous build")
     parser.add_argument("handler_dir", type=Path)
     parser.add_argument("plugin_dir", type=Path)
     parser.add_argument("files", type=Path, nargs="+", help="the handlers to bundle, all in handler_dir")
@@ -34,22 +38,25 @@ def parse_arguments() -> argparse.Namespace:
 def build(arguments: argparse.Namespace) -> list[dict]:
     application = Application(arguments.handler_dir, arguments.plugin_dir)
     handlers = [application.handler(file.name) for file in arguments.files]
-    plugin_dir.warn_about_leftovers(application, handlers)
 
     application.state_dir.mkdir(parents=True, exist_ok=True)
     (application.state_dir / ".gitignore").write_text("*\n")
     with (application.state_dir / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
+        notes = Notes(application.state_dir / "notes.json", arguments.only_new_notes)
+        plugin_dir.warn_about_leftovers(application, handlers, notes)
         compiler = Compiler(arguments.jobq, arguments.code_cache)
         secrets = project_files.named_in_settings(arguments.settings)
-        files = project_files.read(application, handlers, [*arguments.private, *secrets])
+        files = project_files.read(application, handlers, [*arguments.private, *secrets], arguments.database, notes)
         files |= compiler.compile_project(files, application.state_dir / "bytecode.zip")
-        packages = dependencies.install(application, compiler, secrets)
+        packages = dependencies.install(application, compiler, secrets, notes)
+        notes.save()
 
+        entry_points = EntryPoints(files, handlers[0])
         reports = []
         for handler in handlers:
-            content = bundle.create(handler, files, packages)
-            reports.append(plugin_dir.stage(application, handler, content))
+            own_files = bundle.without_sources(files, entry_points.unneeded_by(handler))
+            reports.append(plugin_dir.stage(application, bundle.Bundle(handler, own_files, packages)))
         return reports
 
 

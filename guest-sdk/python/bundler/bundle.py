@@ -10,6 +10,7 @@ A bundle is a ZIP archive of:
 Each Python file has its bytecode in `__pycache__`. The same input always gives the same bytes.
 """
 
+import hashlib
 import io
 import json
 import zipfile
@@ -34,16 +35,35 @@ class Packages(NamedTuple):
     left_out: dict[str, str]
 
 
-def create(handler: Handler, files: dict[str, bytes], packages: Packages) -> bytes:
-    manifest = {
-        "format": FORMAT,
-        "module": handler.module,
-        "file": handler.file,
-        "import_paths": handler.import_paths,
-        "left_out": packages.left_out,
-    }
-    compressed = {MANIFEST: json.dumps(manifest).encode()} | {f"app/{path}": content for path, content in files.items()}
-    return pack(compressed, stored={f"packages/{archive.name}": archive.read_bytes() for archive in packages.archives})
+class Bundle(NamedTuple):
+    handler: Handler
+    # The application's files and their bytecode.
+    files: dict[str, bytes]
+    packages: Packages
+
+    def manifest(self) -> dict:
+        """Two bundles have the same manifest only if they have the same content."""
+        hashes = {path: hashlib.sha256(content).hexdigest() for path, content in self.files.items()}
+        # The name of a package's archive has a hash of its files.
+        contents = json.dumps([hashes, [archive.name for archive in self.packages.archives]], sort_keys=True)
+        return {
+            "format": FORMAT,
+            "module": self.handler.module,
+            "file": self.handler.file,
+            "import_paths": self.handler.import_paths,
+            "left_out": self.packages.left_out,
+            "contents": hashlib.sha256(contents.encode()).hexdigest(),
+        }
+
+    def encode(self) -> bytes:
+        compressed = {f"app/{path}": content for path, content in self.files.items()}
+        compressed[MANIFEST] = json.dumps(self.manifest()).encode()
+        return pack(compressed, stored={f"packages/{archive.name}": archive.read_bytes() for archive in self.packages.archives})
+
+
+def without_sources(files: dict[str, bytes], sources: set[str]) -> dict[str, bytes]:
+    omitted = sources | {bytecode_path(source) for source in sources}
+    return {path: content for path, content in files.items() if path not in omitted}
 
 
 def pack(compressed: dict[str, bytes], stored: dict[str, bytes]) -> bytes:
@@ -57,13 +77,13 @@ def pack(compressed: dict[str, bytes], stored: dict[str, bytes]) -> bytes:
     return buffer.getvalue()
 
 
-def source_of(bundle: Path) -> str | None:
-    """Returns the handler's file that a bundle was made from, or None if the file isn't a bundle."""
+def manifest_of(bundle: Path) -> dict:
+    """Returns an empty dict if the file doesn't exist, or isn't a bundle."""
     try:
         with zipfile.ZipFile(bundle) as archive:
-            return json.loads(archive.read(MANIFEST))["file"]
-    except (zipfile.BadZipFile, KeyError, ValueError):
-        return None
+            return json.loads(archive.read(MANIFEST))
+    except (FileNotFoundError, zipfile.BadZipFile, KeyError, ValueError):
+        return {}
 
 
 def bytecode_path(source: str) -> str:

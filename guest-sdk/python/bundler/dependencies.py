@@ -16,6 +16,7 @@ import versions
 from application import Application
 from bytecode import Compiler
 from errors import BuildError, read_toml
+from notes import Notes
 from packaging.utils import canonicalize_name
 
 # Packages are resolved for Linux, because few have wheels for WASI. Their machine code is then left out.
@@ -31,20 +32,26 @@ NEVER_BUNDLED = {"jobq", "jobq-sdk"}
 OMITTED_NAMES = {"direct_url.json", "uv_build.json", "uv_cache.json"}
 
 
-def install(application: Application, compiler: Compiler, secrets: list[Path]) -> bundle.Packages:
+def install(application: Application, compiler: Compiler, secrets: list[Path], notes: Notes) -> bundle.Packages:
     """Also prints notes about the dependencies that will differ from the application's own."""
     lock_file = versions.find_lock_file(application.root)
-    key = hashlib.sha256(application.manifest.read_bytes() + (lock_file.read_bytes() if lock_file else b"")).hexdigest()
+    # The path identifies the version of the bundler, on which the record's format depends.
+    inputs = [os.fsencode(ARCHIVES), application.manifest.read_bytes(), lock_file.read_bytes() if lock_file else b""]
+    key = hashlib.sha256(b"".join(inputs)).hexdigest()
     record_file = application.state_dir / "dependencies.json"
     record = json.loads(record_file.read_text()) if record_file.exists() else {}
     if not is_current(record, key):
+        known_left_out = record.get("left_out")
         record = {"key": key, **resolve(application, lock_file, compiler, secrets)}
+        # Most of this code is optional, and importing the rest gives an error that names its package.
+        if record["left_out"] and record["left_out"] != known_left_out:
+            notes.show(native_code.note(record["left_out"]))
         partial = record_file.with_suffix(".partial")
         partial.write_text(json.dumps(record))
         partial.replace(record_file)
 
-    for note in record["notes"]:
-        print(f"note: {note}", file=sys.stderr)
+    if differences := ", ".join(record["differences"]):
+        notes.show(f"note: handlers get {differences}, to suit the sandbox, but {lock_file.name} has other versions")
     return bundle.Packages([Path(archive) for archive in record["archives"]], record["left_out"])
 
 
@@ -52,7 +59,7 @@ def is_current(record: dict, key: str) -> bool:
     # A local package can change without a change to pyproject.toml.
     if record.get("key") != key or record["has_local_package"]:
         return False
-    return all(Path(archive).parent == ARCHIVES and Path(archive).exists() for archive in record["archives"])
+    return all(Path(archive).exists() for archive in record["archives"])
 
 
 def resolve(application: Application, lock_file: Path | None, compiler: Compiler, secrets: list[Path]) -> dict:
@@ -73,13 +80,11 @@ def resolve(application: Application, lock_file: Path | None, compiler: Compiler
         for distribution in local:
             check_has_no_secret(distribution, secrets)
 
-        left_out = native_code.find(installed)
-        differences = versions.differences(lock_file, {name: each.version for name, each in installed.items()})
         return {
             "archives": [str(archive) for archive in archives_of(list(installed.values()), compiler)],
             "has_local_package": bool(local),
-            "left_out": left_out,
-            "notes": notes(left_out, differences, lock_file),
+            "left_out": native_code.find(installed),
+            "differences": versions.differences(lock_file, {name: each.version for name, each in installed.items()}),
         }
 
 
@@ -127,16 +132,6 @@ def check_has_no_secret(distribution: importlib.metadata.Distribution, secrets: 
     for path, content in read_files(distribution).items():
         if content and content in contents:
             raise BuildError(f"{path} in the package {distribution.name} is a secret of jobq.toml: move it out of the package")
-
-
-def notes(left_out: dict[str, str], differences: list[str], lock_file: Path | None) -> list[str]:
-    found = []
-    if differences:
-        found.append(f"handlers get {', '.join(differences)}, to suit the sandbox, but {lock_file.name} has other versions")
-    if left_out:
-        packages = "".join(f"\n  {package}" for package in sorted(set(left_out.values())))
-        found.append(f"the sandbox lacks the native code of these packages, so they work only if it is optional:{packages}")
-    return found
 
 
 def archives_of(distributions: list[importlib.metadata.Distribution], compiler: Compiler) -> list[Path]:

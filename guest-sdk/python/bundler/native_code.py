@@ -17,6 +17,11 @@ def find(installed: dict[str, Distribution]) -> dict[str, str]:
     }
 
 
+def note(left_out: dict[str, str]) -> str:
+    packages = "".join(f"\n  {package}" for package in sorted(set(left_out.values())))
+    return f"note: the sandbox lacks the native code of these packages, so they work only if it is optional:{packages}"
+
+
 def extension_modules(distribution: Distribution) -> list[str]:
     """Leaves out compiled copies of Python modules that are installed too, and libraries that aren't modules."""
     files = set(map(str, distribution.files))

@@ -1,10 +1,9 @@
 """Stages bundles in the plugin directory, which may also hold hand-written scripts and compiled plugins."""
 
-import sys
-
 import bundle
 from application import Application, Handler
 from errors import BuildError, shown
+from notes import Notes
 
 # A daemon ignores hidden directories. Staging in the same file system lets jobq move a bundle in one step.
 STAGING = ".staged"
@@ -13,18 +12,17 @@ STAGING = ".staged"
 PREFERRED = ["js", "ts", "py"]
 
 
-def stage(application: Application, handler: Handler, content: bytes) -> dict:
+def stage(application: Application, new: bundle.Bundle) -> dict:
     """Returns the report of a bundle."""
-    file = application.plugin_dir / f"{handler.name}.pyz"
-    check_is_free(application, handler)
-    report = {"file": shown(file), "bytes": len(content)}
-    if file.exists() and file.read_bytes() == content:
-        return report | {"changed": False}
+    file = application.plugin_dir / f"{new.handler.name}.pyz"
+    check_is_free(application, new.handler)
+    if bundle.manifest_of(file) == new.manifest():
+        return {"file": shown(file), "bytes": file.stat().st_size, "changed": False}
 
     staged = application.plugin_dir / STAGING / file.name
     staged.parent.mkdir(parents=True, exist_ok=True)
-    staged.write_bytes(content)
-    return report | {"changed": True, "staged": str(staged)}
+    size = staged.write_bytes(new.encode())
+    return {"file": shown(file), "bytes": size, "changed": True, "staged": str(staged)}
 
 
 def check_is_free(application: Application, handler: Handler) -> None:
@@ -34,18 +32,18 @@ def check_is_free(application: Application, handler: Handler) -> None:
             raise BuildError(f"{shown(script)} already handles `{handler.name}`: {remedy}")
 
     file = application.plugin_dir / f"{handler.name}.pyz"
-    source = bundle.source_of(file) if file.exists() else None
+    source = bundle.manifest_of(file).get("file")
     if source not in (None, handler.file) and (application.root / source).exists():
         raise BuildError(f"{shown(file)} is the bundle of {source}: {remedy}")
 
 
-def warn_about_leftovers(application: Application, handlers: list[Handler]) -> None:
+def warn_about_leftovers(application: Application, handlers: list[Handler], notes: Notes) -> None:
     """Warns about files that a handler has left behind. They are kept, because jobs of their types may be waiting."""
     names = {handler.name for handler in handlers}
     for file in sorted(application.plugin_dir.glob("*.wasm")):
         if file.stem in names:
-            print(f"warning: the bundle {file.stem}.pyz takes the place of {shown(file)}: delete that file", file=sys.stderr)
+            notes.show(f"warning: the bundle {file.stem}.pyz takes the place of {shown(file)}: delete that file")
     for file in sorted(application.plugin_dir.glob("*.pyz")):
-        source = None if file.stem in names else bundle.source_of(file)
+        source = None if file.stem in names else bundle.manifest_of(file).get("file")
         if source and (application.root / source).parent == application.handler_dir:
-            print(f"warning: {source} is gone, but its bundle still serves jobs: delete {shown(file)}", file=sys.stderr)
+            notes.show(f"warning: {source} is gone, but its bundle still serves jobs: delete {shown(file)}")

@@ -2,7 +2,6 @@
 
 import json
 import os
-import sys
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from pathlib import Path
@@ -10,6 +9,7 @@ from pathlib import Path
 from application import Application, Handler
 from errors import BuildError, read_toml
 from ignored import is_ignored
+from notes import Notes
 from pathspec import PathSpec
 
 # In bytes. Every bundle has its own copy of the files, and a daemon keeps its bundles in memory.
@@ -19,16 +19,18 @@ MAX_SIZE = 64 << 20
 MAX_LISTED = 10
 
 
-def read(application: Application, handlers: list[Handler], private: list[Path]) -> dict[str, bytes]:
+def read(
+    application: Application, handlers: list[Handler], private: list[Path], database: Path | None, notes: Notes
+) -> dict[str, bytes]:
     """Returns the contents of the files, by their paths relative to the application."""
     root = application.root
-    tree = Tree(root, private)
+    tree = Tree(root, private, database)
     matches = {pattern: matching(pattern, tree.files) for pattern in declared_patterns(application.manifest)}
     sources = {name for name in tree.files if name.endswith(".py")}
     data = set().union(*matches.values()) - sources
     packed = sorted(sources | data)
     undeclared = set(tree.files).difference(packed)
-    summarise(data, {"not in `tool.jobq.data` of pyproject.toml": undeclared, **tree.omitted})
+    summarise(data, {"not in `tool.jobq.data` of pyproject.toml": undeclared, **tree.omitted}, notes)
 
     for handler in handlers:
         if handler.file not in sources:
@@ -73,12 +75,10 @@ def check_size(root: Path, names: list[str]) -> None:
         )
 
 
-def summarise(data: set[str], omitted: dict[str, set[str]]) -> None:
-    print(f"note: data files in the bundles: {listed(data) or 'none'}", file=sys.stderr)
-    print("note: left out of the bundles:", file=sys.stderr)
-    for reason, names in omitted.items():
-        if names:
-            print(f"  {reason}: {listed(names)}", file=sys.stderr)
+def summarise(data: set[str], omitted: dict[str, set[str]], notes: Notes) -> None:
+    notes.show(f"note: data files in the bundles: {listed(data) or 'none'}")
+    lines = [f"\n  {reason}: {listed(names)}" for reason, names in omitted.items() if names]
+    notes.show(f"note: left out of the bundles:{''.join(lines)}")
 
 
 def listed(names: set[str]) -> str:
@@ -95,13 +95,14 @@ def listed(names: set[str]) -> str:
 class Tree:
     """The paths below an application's directory, relative to it."""
 
-    def __init__(self, root: Path, private: list[Path]) -> None:
+    def __init__(self, root: Path, private: list[Path], database: Path | None) -> None:
         # The files that a bundle may contain.
         self.files: list[str] = []
         # The other files and directories, by the reason.
         self.omitted: dict[str, set[str]] = defaultdict(set)
         self._root = root
         self._private = {identity(path) for path in private if path.exists()}
+        self._database = database and database.resolve()
         self._walk(root, "", {root})
 
     def _walk(self, directory: Path, prefix: str, ancestors: set[Path]) -> None:
@@ -111,6 +112,9 @@ class Tree:
                 continue
             name = prefix + path.name + ("/" if path.is_dir() else "")
             target = path.resolve()
+            # These files come and go while a daemon runs, so they aren't even listed.
+            if self._belongs_to_database(target):
+                continue
             reason = self._reason_to_omit(path)
             if reason is None and path.is_symlink():
                 reason = self._reason_to_omit_target(target)
@@ -121,6 +125,12 @@ class Tree:
                 self.files.append(name)
             elif path.is_dir() and target not in ancestors:
                 self._walk(target, name, ancestors | {target})
+
+    def _belongs_to_database(self, path: Path) -> bool:
+        """Whether `path` is the queue's database, or a file beside it such as `jobq.db-wal` or a daemon's lock file."""
+        if self._database is None or path.parent != self._database.parent:
+            return False
+        return f"{path.name}-".startswith(f"{self._database.name}-")
 
     def _reason_to_omit(self, path: Path) -> str | None:
         if path.name.startswith("."):

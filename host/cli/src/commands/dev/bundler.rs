@@ -27,8 +27,8 @@ pub(super) fn watch(
         Ecosystem::JavaScript => run_watching_bundler(application, first_build, phases, processes, context),
         // Python finds its imports at run time, so a bundle may depend on any file of the application.
         Ecosystem::Python => changes::watch(&application.root, processes, context, |settings| {
-            let _first_build = first_build.take();
-            bundle(application, settings, processes)
+            let first_build = first_build.take();
+            bundle(application, first_build.is_some(), settings, processes)
         }),
     }
 }
@@ -86,9 +86,12 @@ fn start_watching_bundler<'a>(
 }
 
 /// The bundler reports its own errors, and the daemon reports a bundle that doesn't load.
-fn bundle(application: &Application, settings: &Settings, processes: &Processes) -> anyhow::Result<()> {
+fn bundle(application: &Application, is_first: bool, settings: &Settings, processes: &Processes) -> anyhow::Result<()> {
     let _lock = lock_staging(&settings.plugins.dir)?;
     let Some(mut command) = application.bundler(settings)? else { return Ok(()) };
+    if !is_first {
+        command.arg("--only-new-notes");
+    }
     let Some(output) = processes.run(&mut command)? else { return Ok(()) };
     if output.stdout.is_empty() {
         return Ok(());

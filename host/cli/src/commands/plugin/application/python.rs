@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use std::{env, fs};
 
 use anyhow::Context as _;
-use jobq_daemon::config::Settings;
+use jobq_daemon::config::{Database, Settings};
 
 use crate::commands::plugin::project::{python_with, template, unpack};
 
@@ -22,6 +22,9 @@ pub(super) fn bundler(settings: &Settings) -> anyhow::Result<Command> {
     command.arg("--code-cache").arg(&settings.plugins.cache.dir);
     if let Some(file) = &settings.file {
         command.arg("--settings").arg(file);
+    }
+    if let Database::File(file) = &settings.queue.database {
+        command.arg("--database").arg(file);
     }
     for path in private_paths(settings) {
         command.arg("--private").arg(path);
