@@ -3,13 +3,13 @@
 // esbuild's own watch mode keeps every handler's parsed dependencies in memory, and takes up to two seconds to notice a
 // change. Polling also works on network and container mounts.
 
-import { statSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { packageOf } from './application.js'
 import { BuildError } from './build-error.js'
 import { buildHandler, warnOnce } from './build-handler.js'
 import { warnAboutLeftovers } from './plugin-dir.js'
+import { stamp } from './stamp.js'
 
 const POLL_INTERVAL_MS = 50
 
@@ -106,16 +106,6 @@ class Inputs {
       if ((isFullCheck || !isInstalled) && currentStamp(path) !== stamp) return true
     }
     return false
-  }
-}
-
-/** Returns text that changes whenever a file is written, replaced, created or deleted. */
-function stamp(path) {
-  try {
-    const { ino, size, ctimeMs } = statSync(path)
-    return `${ino} ${size} ${ctimeMs}`
-  } catch (error) {
-    return error.code
   }
 }
 
