@@ -3,7 +3,9 @@
 use jobq_harness::eventually;
 use serde_json::json;
 
-use super::support::{KEY, returning, start, with};
+use super::support::{KEY, returning, settings, start, with};
+use crate::project::TestProject;
+use crate::scripts::compile_engine;
 use crate::server::client::Served;
 
 /// Copies the deployment of `acme.0` to `acme.1` and so on, until there are `count`.
@@ -46,6 +48,26 @@ fn idle_types_are_neither_loaded_nor_all_listed() {
     assert_eq!(served.read("acme", "/v1/types?type=acme.998")["types"][0]["type"], "acme.998");
     served.acme("POST", "/v1/types/acme.997/pause", &json!({}));
     assert!(served.read("acme", "/v1/types").to_string().contains("acme.997"));
+}
+
+#[test]
+fn a_handler_that_is_loaded_again_for_lack_of_room_is_logged() {
+    // Each handler counts as 512 KiB, so only one fits.
+    let variables = [("JOBQ_PLUGINS__MAX_LOADED", "600KiB"), ("JOBQ_SERVER__LISTEN", "127.0.0.1:0")];
+    compile_engine();
+    let project = TestProject::new(&settings(""));
+    let daemon = project.daemon_with(&variables);
+    let served = Served::by(project, daemon);
+    served.deploy("acme.a", &returning("'a'"));
+    served.deploy("acme.b", &returning("'b'"));
+    assert_eq!(served.result("acme.b"), "b");
+    assert!(!served.daemon.log().contains("max_loaded"), "{}", served.daemon.log());
+
+    assert_eq!(served.result("acme.a"), "a");
+    assert_eq!(served.result("acme.a"), "a");
+    let log = served.daemon.log();
+    let lines: Vec<&str> = log.lines().filter(|line| line.contains("`plugins.max_loaded`")).collect();
+    assert!(lines.len() == 1 && lines[0].contains("`acme.a`") && lines[0].contains("raise"), "{log}");
 }
 
 #[test]

@@ -223,13 +223,13 @@ pub struct Ceiling {
     pub max_schedules: u64,
     /// The maximum number of pending and failed jobs. Default 100,000.
     pub max_pending: u64,
-    /// The maximum size of a deployment's code, in bytes. Default 16 MiB.
+    /// The maximum size of a deployment's code, in bytes. Default 64 MiB.
     pub max_code: usize,
 }
 
 impl Default for Ceiling {
     fn default() -> Self {
-        Self { options: Arc::default(), max_types: 100, max_schedules: 100, max_pending: 100_000, max_code: 16 << 20 }
+        Self { options: Arc::default(), max_types: 100, max_schedules: 100, max_pending: 100_000, max_code: 64 << 20 }
     }
 }
 

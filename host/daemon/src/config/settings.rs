@@ -34,7 +34,7 @@ pub struct Settings {
     pub auto_reload: bool,
     /// Where the handlers are, and which type uses which.
     pub plugins: plugins::PluginOptions,
-    /// The most memory for deployed handlers that stay loaded while they are idle, in bytes. Default 128 MiB.
+    /// The most memory for deployed handlers that stay loaded while they are idle, in bytes. Default 512 MiB.
     pub max_loaded: usize,
     /// The cache that this user's projects share, unless they set `plugins.cache_dir`.
     pub user_cache: Option<PathBuf>,

@@ -1,6 +1,6 @@
 //! Keeps the most recently used handlers loaded, within a limit on their memory.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
 use jobq_queue::{Digest, JobType};
@@ -9,6 +9,9 @@ use jobq_sandbox::plugins::Version;
 
 /// Each handler counts as at least this many bytes. That also limits the files which compiled handlers keep open.
 const MIN_SIZE: u64 = 512 << 10;
+
+/// The most unloaded handlers that are remembered. A client could otherwise add any number, by deploying new names.
+const MAX_UNLOADED: usize = 10_000;
 
 /// Everything that the result of a load depends on.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,6 +26,8 @@ pub(super) struct Input {
 #[derive(Default)]
 pub(super) struct LoadedHandlers {
     entries: HashMap<JobType, Entry>,
+    /// The type and the code of each handler that didn't fit and hasn't been loaded since, oldest first.
+    unloaded: VecDeque<(JobType, Digest)>,
     /// Counts the uses of all entries.
     clock: u64,
 }
@@ -49,6 +54,7 @@ impl LoadedHandlers {
         let size = version.size().max(MIN_SIZE);
         // A handler that can't fit must not push out all the others.
         if size > max_bytes {
+            self.remember_unloaded(job_type, input.code);
             return;
         }
         self.entries.insert(job_type, Entry { input, version, size, used_at: self.clock });
@@ -58,7 +64,23 @@ impl LoadedHandlers {
             && let Some((oldest, entry)) = self.entries.iter().min_by_key(|(_, entry)| entry.used_at)
         {
             total -= entry.size;
-            self.entries.remove(&oldest.clone());
+            let oldest = oldest.clone();
+            let code = entry.input.code;
+            self.entries.remove(&oldest);
+            self.remember_unloaded(oldest, code);
         }
+    }
+
+    /// Returns whether this code was unloaded for lack of room, and forgets that.
+    pub(super) fn take_unloaded(&mut self, job_type: &JobType, code: Digest) -> bool {
+        let position = self.unloaded.iter().position(|(name, digest)| name == job_type && *digest == code);
+        position.and_then(|position| self.unloaded.remove(position)).is_some()
+    }
+
+    fn remember_unloaded(&mut self, job_type: JobType, code: Digest) {
+        if self.unloaded.len() == MAX_UNLOADED {
+            self.unloaded.pop_front();
+        }
+        self.unloaded.push_back((job_type, code));
     }
 }

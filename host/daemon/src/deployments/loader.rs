@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
+use bytesize::ByteSize;
 use jobq_queue::{Deployment, DeploymentSpec, JobType, Store, TypePattern};
 use jobq_sandbox::plugins::{Registry, TypeOptions, Upload, UploadLoader, Version};
 use jobq_sandbox::{Sandbox, UnknownImports, Variables};
@@ -190,6 +191,14 @@ impl Loader {
             return Err(DeployError::needs_memory(input.max_memory));
         }
         let max_bytes = self.settings.load().max_loaded as u64;
+        if self.loaded.lock().take_unloaded(job_type, input.code) {
+            tracing::warn!(
+                "the handler of `{job_type}` ({}) was loaded again, because it didn't fit into `plugins.max_loaded` \
+                 ({}); raise that setting in jobq.toml to keep it loaded between jobs",
+                ByteSize::b(version.size()),
+                ByteSize::b(max_bytes),
+            );
+        }
         self.loaded.lock().insert(job_type.clone(), input, version.clone(), max_bytes);
         Ok(version)
     }

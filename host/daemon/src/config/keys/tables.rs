@@ -153,7 +153,7 @@ pub(crate) struct Plugins {
 pub(crate) fn plugins(section: &mut Section<'_, '_>, base: &Path, user_dirs: &UserDirs) -> Plugins {
     let mut dir = base.join("plugins");
     section.key("dir", kind::path("the path of a directory, such as \"plugins\"", base), &mut dir);
-    let mut max_loaded = 128 << 20;
+    let mut max_loaded = 512 << 20;
     section.key("max_loaded", size(0..=1 << 40), &mut max_loaded);
 
     let default_dir = user_dirs.cache.clone().unwrap_or_else(|| base.join(".jobq/cache"));
