@@ -4,13 +4,14 @@ import contextlib
 import dataclasses
 import importlib
 import sys
+import traceback
 from collections.abc import Set
 
 from .. import lost_work
 from ..files import archive
 from ..sealed import NeedsAttempt
 from . import assumptions, checks, lazy_imports
-from .errors import LoadError
+from .errors import LoadError, shown
 from .plan import Plan, is_within
 from .program import Program
 from .recorder import Recorder
@@ -40,11 +41,34 @@ def rehearse(program: Program, recorder: Recorder) -> None:
     except BaseException as error:
         if not recorder.has_guessed or is_certain(error):
             raise LoadError from error
+        if recorder.effect and (call := unfinished_call(error)):
+            line, reason = recorder.effect
+            recorder.effect = (line, f"{reason} (which also postpones whatever {call})")
         try:
             checks.import_remaining(program.script)
         except (ImportError, SyntaxError) as error:
             if is_certain(error):
                 raise LoadError from error
+
+
+def unfinished_call(error: BaseException) -> str | None:
+    """Names the library whose function the project has called, if that has failed for lack of an attempt.
+
+    The modules that it would go on to import, such as the driver for a database's URL, can't be known.
+    """
+    place = None
+    callee = None
+    for frame, line in traceback.walk_tb(error.__traceback__):
+        file = frame.f_code.co_filename
+        if file.startswith(archive.PROJECT):
+            place = f"{shown(file)}:{line}"
+            callee = None
+        elif callee is None and archive.is_library(file):
+            callee = frame
+    if place is None or callee is None or callee.f_code.co_name == "<module>":
+        return None
+    library = shown(callee.f_code.co_filename).partition("/")[0].removesuffix(".py")
+    return f"{library} imports at {place}"
 
 
 def import_lazy_modules() -> None:
@@ -102,6 +126,6 @@ def with_deferred(plan: Plan, deferred: dict[str, str]) -> Plan:
     names = [*plan.deferred, *deferred]
     preloads = [name for name in plan.preloads if not is_within(name, names)]
     reason = plan.reason
-    if deferred and not plan.deferred and (cause := next(iter(deferred.values()))) != reason:
+    if deferred and not plan.deferred and not reason.startswith(cause := next(iter(deferred.values()))):
         reason = f"{reason}, and {cause}"
     return dataclasses.replace(plan, reason=reason, preloads=preloads, deferred=names)

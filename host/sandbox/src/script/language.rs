@@ -79,7 +79,11 @@ impl Language {
     }
 
     /// Returns the BLAKE3 hash of the engine as it is stored, which identifies its code in the cache.
-    pub(crate) fn engine_digest(&self) -> io::Result<[u8; 32]> {
+    ///
+    /// # Errors
+    ///
+    /// Fails if the engine hasn't been built, or can't be read.
+    pub fn engine_digest(&self) -> io::Result<[u8; 32]> {
         Ok(match (self.engine)().ok_or_else(not_built)? {
             EngineSource::Compressed(bytes) => blake3::hash(bytes).into(),
             EngineSource::File(path) => blake3::hash(&read_file(path)?).into(),

@@ -187,7 +187,7 @@ fn unless_invalid<T>(result: Result<T, ScriptError>) -> Result<Option<T>, Script
 /// Explains that every attempt runs `part` of the top-level code.
 fn note(effect: &Effect, part: &str, cost: Duration) -> Note {
     let description = &effect.description[..effect.description.floor_char_boundary(MAX_DESCRIPTION)];
-    Note { text: format!("top-level code {description}, so {part} runs in every attempt"), cost }
+    Note { subject: format!("top-level code {description}, so {part}"), cost }
 }
 
 /// Runs `future` on this thread, which needn't have a runtime. Calls into an engine are asynchronous only because that

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
 use wasmtime::Store;
 use wasmtime::component::{Component, InstancePre};
 
@@ -34,13 +35,21 @@ pub(super) struct Image {
     pub(super) note: Option<Note>,
 }
 
-/// Why every attempt of a script runs some of its top-level code.
-#[derive(Clone, Debug)]
+/// Why every instance of a script runs some of its top-level code.
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Note {
-    /// A sentence that names the cause and its place.
-    pub text: String,
-    /// A rough estimate of the time that this code takes in each attempt, not counting waits.
+    /// The start of a sentence, which names the cause and its place, and ends with the code that has to run.
+    pub(crate) subject: String,
+    /// A rough estimate of the time that this code takes in each instance, as far as a load can run it.
     pub cost: Duration,
+}
+
+impl Note {
+    /// Returns a sentence about a job type whose instances are reused or not.
+    pub fn text(&self, is_reused: bool) -> String {
+        let frequency = if is_reused { "once per instance" } else { "in every attempt" };
+        format!("{} runs {frequency}", self.subject)
+    }
 }
 
 /// What top-level code has assumed, and what an attempt needs if that assumption is wrong.

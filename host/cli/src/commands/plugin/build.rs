@@ -8,11 +8,12 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use bytesize::ByteSize;
 use jobq_daemon::config::Settings;
+use jobq_queue::Digest;
 use jobq_sandbox::Sandbox;
 use jobq_sandbox::plugins::Cache;
 use serde::{Deserialize, Serialize};
 
-use super::application::{Application, Bundle, lock_staging};
+use super::application::{Application, Bundle, LoadRecord, Loaded, lock_staging};
 use super::plugin_file::{FileArgs, PluginFile};
 use super::project::{Outputs, Project, STATE_DIR, build_command, lock, refresh_sdk};
 use super::target::Target;
@@ -44,6 +45,9 @@ Examples:
 
 /// The shortest time per attempt that a note about top-level code mentions.
 const MIN_REPORTED_COST: Duration = Duration::from_millis(20);
+
+const REUSE_HINT: &str = "hint: each attempt repeats that code, with its imports and connections. To keep them for the \
+                          type's next job, set `reuse = true` under `[defaults]` or `[jobs.NAME]` in jobq.toml";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -100,7 +104,7 @@ pub(crate) fn bundle_all(applications: &[Application], context: &Context) -> any
     for application in applications {
         bundles.extend(bundle(application, &settings)?);
     }
-    publish_bundles(&bundles, &settings, context)?;
+    publish_bundles(&mut bundles, &settings, context)?;
     Ok(bundles)
 }
 
@@ -124,16 +128,24 @@ fn bundle(application: &Application, settings: &Settings) -> anyhow::Result<Vec<
 }
 
 /// Loads each bundle as a daemon would, which runs its top-level code, and publishes it if that succeeds.
-fn publish_bundles(bundles: &[Bundle], settings: &Settings, context: &Context) -> anyhow::Result<()> {
+fn publish_bundles(bundles: &mut [Bundle], settings: &Settings, context: &Context) -> anyhow::Result<()> {
     let sandbox = settings.sandbox(1)?;
     let cache = Cache::open(&settings.plugins.cache);
     let mut failed = 0;
-    for bundle in bundles {
-        if let Err(error) = check_bundle(bundle, &sandbox, &cache, context).and_then(|()| bundle.publish()) {
-            bundle.discard();
-            exit::report(&error);
-            failed += 1;
+    let mut needs_reuse = false;
+    for bundle in &mut *bundles {
+        let plugin = PluginFile::of(&FileArgs { file: bundle.location().to_owned(), job_type: None }, context);
+        match plugin.and_then(|plugin| publish_bundle(bundle, &plugin, &sandbox, &cache)) {
+            Ok(repeats_code) => needs_reuse |= repeats_code,
+            Err(error) => {
+                bundle.discard();
+                exit::report(&error);
+                failed += 1;
+            }
         }
+    }
+    if needs_reuse {
+        print_stderr(REUSE_HINT);
     }
     if failed > 0 {
         let failure = Failure::new(Code::Problems, format!("{failed} of {} bundles cannot be loaded", bundles.len()));
@@ -142,16 +154,34 @@ fn publish_bundles(bundles: &[Bundle], settings: &Settings, context: &Context) -
     Ok(())
 }
 
-fn check_bundle(bundle: &Bundle, sandbox: &Sandbox, cache: &Cache, context: &Context) -> anyhow::Result<()> {
+/// Returns whether every attempt of the bundle repeats top-level code.
+fn publish_bundle(bundle: &mut Bundle, plugin: &PluginFile, sandbox: &Sandbox, cache: &Cache) -> anyhow::Result<bool> {
+    let Loaded { digest, note } = load_once(bundle, plugin, sandbox, cache)?;
+    bundle.publish()?;
+    bundle.digest = Some(Digest(digest));
+
+    let Some(note) = note else { return Ok(false) };
+    let is_reused = plugin.type_options.reuse;
+    print_stderr(format!("note: {}: {}{}", bundle.file.display(), note.text(is_reused), cost_clause(note.cost)));
+    Ok(!is_reused)
+}
+
+/// Loads a bundle, unless an earlier build has.
+fn load_once(bundle: &Bundle, plugin: &PluginFile, sandbox: &Sandbox, cache: &Cache) -> anyhow::Result<Loaded> {
     let file = bundle.file.display();
-    let plugin = PluginFile::of(&FileArgs { file: bundle.location().to_owned(), job_type: None }, context)?;
-    let loaded = plugin.load(sandbox, cache);
-    let version =
-        loaded.map_err(|error| Failure::new(Code::Problems, format!("`{file}` cannot be loaded: {error}")))?;
-    if let Some(note) = version.plugin().note() {
-        print_stderr(format!("note: {file}: {}{}", note.text, cost_clause(note.cost)));
+    let record = LoadRecord::of(bundle, &plugin.load_options(), sandbox.options());
+    let record = record.with_context(|| format!("cannot read `{file}`"))?;
+    if let Some(loaded) = record.read() {
+        return Ok(loaded);
     }
-    Ok(())
+
+    let version = plugin.load(sandbox, cache);
+    let version =
+        version.map_err(|error| Failure::new(Code::Problems, format!("`{file}` cannot be loaded: {error}")))?;
+    let loaded = Loaded { digest: version.digest(), note: version.plugin().note().cloned() };
+    // Without a record, the next build only loads the bundle again.
+    _ = record.write(&loaded);
+    Ok(loaded)
 }
 
 /// The cost is the difference between two measurements, so a small one says nothing.

@@ -128,7 +128,7 @@ fn report(file: &PluginFile, bytes: &[u8], digest: [u8; 32], loaded: Option<&Ver
         form: if is_script { Some("script") } else { metadata.as_ref().map(|metadata| form(metadata.form)) },
         kind: plugin.map(|plugin| kind(plugin.kind())),
         problem: None,
-        note: plugin.and_then(Plugin::note).map(|note| note.text.clone()),
+        note: plugin.and_then(Plugin::note).map(|note| note.text(file.type_options.reuse)),
         contract: plugin.and_then(Plugin::contract).map(|version| format!("jobq:handler@{version}")),
         made_by: tools.map(|tool| Producer { role: tool.role, name: tool.name, version: tool.version }).collect(),
         trace: metadata.map(|metadata| Trace { names: metadata.has_names, lines: metadata.has_lines }),

@@ -7,7 +7,7 @@ use anyhow::Context as _;
 use jobq_daemon::config::{Settings, suggest};
 use jobq_queue::JobType;
 use jobq_sandbox::plugins::{Cache, LoadFileError, PluginTypes, Version, load_file, stem};
-use jobq_sandbox::{EngineError, Metering, Sandbox};
+use jobq_sandbox::{EngineError, LoadOptions, Metering, Sandbox};
 use jobq_worker::JobTypeOptions;
 use tempfile::TempDir;
 
@@ -84,11 +84,14 @@ impl PluginFile {
         Cache::open(&self.settings.plugins.cache)
     }
 
+    pub(super) fn load_options(&self) -> LoadOptions {
+        self.settings.plugins.source(self.job_type.as_str(), self.name()).options
+    }
+
     /// Loads the file as the daemon would.
     pub(super) fn load(&self, sandbox: &Sandbox, cache: &Cache) -> Result<Version, LoadFileError> {
-        let options = self.settings.plugins.source(self.job_type.as_str(), self.name()).options;
         let compiler = compiler::child_process(&self.settings);
-        while_loading(&self.file, || load_file(&self.file, options, sandbox, cache, &compiler))
+        while_loading(&self.file, || load_file(&self.file, self.load_options(), sandbox, cache, &compiler))
     }
 
     /// Converts a load error to a message and an exit code. For a missing file, suggests a plugin with a similar name.

@@ -136,7 +136,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let sandbox = file.sandbox()?;
     let version = file.load(&sandbox, &file.cache()).map_err(|error| file.load_failure(&error))?;
     if let Some(note) = version.plugin().note() {
-        print_stderr(format!("note: {}", note.text));
+        print_stderr(format!("note: {}", note.text(file.type_options.reuse)));
     }
 
     let stored = if let Work::Stored(stored) = &work { Some(&stored.job) } else { None };

@@ -188,8 +188,11 @@ impl RegistryThread {
                 unit.set(State::Serving);
             }
             Ok(version) => {
-                if let Some(note) = version.plugin().note() {
-                    tracing::info!("plugin `{name}`: {}", note.text);
+                let known = unit.version.as_ref().and_then(|old| old.plugin().note());
+                if let Some(note) = version.plugin().note()
+                    && known.is_none_or(|known| known.subject != note.subject)
+                {
+                    tracing::info!("plugin `{name}`: {}, unless its type has `reuse = true`", note.text(false));
                 }
                 unit.version = Some(Arc::new(version));
                 unit.set(State::Serving);

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bytesize::ByteSize;
+use jobq_queue::Digest;
 use serde::{Deserialize, Serialize};
 
 use crate::commands::plugin::project::lock_dir;
@@ -20,6 +21,9 @@ pub(crate) struct Bundle {
     /// Where the new bundle waits, if the bundler hasn't replaced `file` itself. It has the same file name.
     #[serde(default, skip_serializing)]
     staged: Option<PathBuf>,
+    /// The SHA-256 of the bundle, once it is known to load.
+    #[serde(skip)]
+    pub(crate) digest: Option<Digest>,
 }
 
 /// Waits until no other build is staging bundles in `plugin_dir`, and holds the lock until the returned file is dropped.

@@ -6,6 +6,7 @@ mod declarations;
 mod ecosystem;
 mod handlers;
 mod javascript;
+mod load_record;
 mod plugin_dir;
 mod python;
 
@@ -19,6 +20,7 @@ use jobq_daemon::config::Settings;
 pub(crate) use self::bundle::{Bundle, lock_staging};
 pub(crate) use self::ecosystem::Ecosystem;
 pub(crate) use self::handlers::HandlerFile;
+pub(crate) use self::load_record::{LoadRecord, Loaded};
 pub(crate) use self::plugin_dir::is_bundle;
 use crate::exit::{Code, Failure};
 use crate::print::output::print_stderr;
