@@ -73,6 +73,19 @@ fn only_a_change_makes_a_version_and_a_dry_run_makes_none() {
 }
 
 #[test]
+fn a_deployment_without_code_keeps_the_deployed_code() {
+    let served = start("");
+    let settings = json!({ "language": "js", "settings": { "env": { "WORD": "new" } } });
+    served.try_deploy("acme.a", &settings).refusal(400, "bad_request", &["`source`"]);
+
+    served.deploy("acme.a", &returning("process.env.WORD"));
+    let served = served.restart(KEY);
+    served.try_deploy("acme.a", &json!({ "language": "wasm" })).refusal(400, "bad_request", &["`source`"]);
+    assert_eq!(served.deploy("acme.a", &settings)["changes"], json!(["settings.env"]));
+    assert_eq!(served.restart(KEY).result("acme.a"), "new");
+}
+
+#[test]
 fn of_concurrent_conditional_deployments_exactly_one_succeeds() {
     let served = start("");
     deploy_if(&served, ("If-Match", "*"), &returning("0")).problem(412, "precondition_failed");

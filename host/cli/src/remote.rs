@@ -74,7 +74,8 @@ impl Remote {
         };
         let is_secure = is_secure(&url)?;
         let authorization = token_variable().map(|token| bearer(&token)).transpose()?;
-        let client = Client::builder(TokioExecutor::new()).build(connector(is_secure)?);
+        // The daemon may close an idle connection while a large request is being prepared, so none is used twice.
+        let client = Client::builder(TokioExecutor::new()).pool_max_idle_per_host(0).build(connector(is_secure)?);
         Ok(Self { url, authorization, client })
     }
 

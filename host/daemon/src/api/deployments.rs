@@ -52,7 +52,7 @@ impl CodeLanguage {
 pub struct DeploymentFields {
     /// The language of the code.
     pub language: CodeLanguage,
-    /// The script. Give either this or `source_base64`.
+    /// The script. Give either this or `source_base64`, or neither to keep the deployed code.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
     /// The file in standard Base64, for code that isn't text.

@@ -4,7 +4,6 @@
 //! version has been stored in between, because the secrets to keep and the reported changes came from the old one.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use bytesize::ByteSize;
 use jobq_queue::{
@@ -17,6 +16,7 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
 
+use super::code::{Code, DraftCode};
 use super::error::DeployError;
 use super::loader::{Loader, Resolved, ceiling};
 use super::secrets::{Opened, SecretValues};
@@ -27,9 +27,7 @@ const MAX_TRIES: usize = 10;
 
 /// A new version, as a request describes it.
 pub(crate) struct Draft {
-    /// The extension that the code would have as a file.
-    pub(crate) extension: String,
-    pub(crate) code: Arc<[u8]>,
+    pub(crate) code: DraftCode,
     pub(crate) settings: Map<String, Value>,
     pub(crate) secrets: DraftSecrets,
 }
@@ -95,12 +93,13 @@ impl Loader {
             let newest = self.store.deployments(job_type.clone()).await?.into_iter().next();
             let replaces = newest.as_ref().map(|newest| newest.spec.digest);
             precondition.check(job_type, replaces)?;
-            let Checked { spec, changes, mut quota } = self.check(job_type, draft, newest.as_ref()).await?;
+            let code = Code::of(&draft.code, newest.as_ref())?;
+            let Checked { spec, changes, mut quota } = self.check(job_type, draft, &code, newest.as_ref()).await?;
 
             let is_new = newest.is_none();
-            let number = match newest {
+            let number = match &newest {
                 Some(deployment) if deployment.spec.digest == spec.digest => {
-                    return Ok(Outcome { deployment, changes, is_new });
+                    return Ok(Outcome { deployment: deployment.clone(), changes, is_new });
                 }
                 Some(deployment) => deployment.version.number + 1,
                 None => 1,
@@ -109,7 +108,7 @@ impl Loader {
             if is_new {
                 quota.max = quota.max.saturating_sub(self.count_leftovers(job_type, &quota.pattern).await?);
             }
-            let deployment = self.describe(job_type, number, &spec, draft);
+            let deployment = self.describe(job_type, number, &spec, &code);
             if is_dry_run {
                 if is_new && self.store.deployed_types(quota.pattern).await?.len() as u64 >= quota.max {
                     return Err(too_many);
@@ -117,7 +116,8 @@ impl Loader {
                 return Ok(Outcome { deployment, changes, is_new });
             }
 
-            let new = NewDeployment { job_type: job_type.clone(), spec, code: draft.code.to_vec(), replaces, quota };
+            let code = code.read(self).await?.to_vec();
+            let new = NewDeployment { job_type: job_type.clone(), spec, code, replaces, quota };
             match self.store.deploy(new).await? {
                 Deployed::Stored => {
                     return Ok(Outcome { deployment: self.as_stored(deployment).await, changes, is_new });
@@ -134,9 +134,9 @@ impl Loader {
         let versions = self.store.deployments(job_type.clone()).await?;
         let found = versions.into_iter().find(|deployment| deployment.version.number == number);
         let deployment = found.ok_or_else(|| DeployError::NoVersion(job_type.clone(), number))?;
+        let bytes = self.stored_code(&deployment).await?;
         Ok(Draft {
-            extension: deployment.spec.extension.clone(),
-            code: self.stored_code(&deployment).await?,
+            code: DraftCode::Given { extension: deployment.spec.extension.clone(), bytes },
             settings: settings_of(&deployment.spec),
             secrets: DraftSecrets::Of(deployment.spec),
         })
@@ -155,22 +155,19 @@ impl Loader {
         Err(DeployError::Contended(job_type.clone()))
     }
 
-    /// Checks `draft` against its ceiling, and loads its code.
+    /// Checks `draft` against its ceiling, and loads its code unless nothing has changed.
     async fn check(
         &self,
         job_type: &JobType,
         draft: &Draft,
+        code: &Code<'_>,
         newest: Option<&Deployment>,
     ) -> Result<Checked, DeployError> {
         let settings = self.settings.load_full();
         let (pattern, ceiling) = ceiling(job_type, &settings)?;
         self.check_has_no_file(job_type).await?;
-        if draft.code.len() > ceiling.max_code {
-            return Err(DeployError::TooLarge {
-                pattern: pattern.clone(),
-                len: draft.code.len(),
-                max: ceiling.max_code,
-            });
+        if code.len > ceiling.max_code {
+            return Err(DeployError::TooLarge { pattern: pattern.clone(), len: code.len, max: ceiling.max_code });
         }
 
         let before = newest.map(|newest| &newest.spec);
@@ -179,7 +176,7 @@ impl Loader {
         if !sealed_secrets.is_empty() && self.keys.problem(&*self.store, &settings).await?.is_some() {
             return Err(DeployError::WrongSecretKey);
         }
-        let spec = spec_of(draft, secrets.names(), sealed_secrets);
+        let spec = spec_of(draft, code, secrets.names(), sealed_secrets);
 
         let mut resolved = Resolved::of(job_type, &spec, &settings)?;
         // An excess comes first, because a long `timeout` is also reported as a conflict with `max_timeout`.
@@ -191,9 +188,10 @@ impl Loader {
         }
         check_fits_sandbox(&resolved.options.limits, self.sandbox.options())?;
         resolved.add_secrets(&secrets)?;
-        let code = async { Ok(draft.code.clone()) };
-        let version = self.load_code(&self.for_checks, job_type, &spec, &resolved, code).await?;
-        check_can_start(version.plugin(), &resolved.options)?;
+        if before.is_none_or(|before| before.digest != spec.digest) {
+            let version = self.load_code(&self.for_checks, job_type, &spec, &resolved, code.read(self)).await?;
+            check_can_start(version.plugin(), &resolved.options)?;
+        }
 
         let old_secrets = before.and_then(|before| Opened::of(before, job_type, &self.keys).ok()).unwrap_or_default();
         let changes = changes(before, &spec, |name| secrets.has_same_value(&old_secrets.values, name));
@@ -256,11 +254,11 @@ impl Loader {
         Ok((values, sealed))
     }
 
-    fn describe(&self, job_type: &JobType, number: u64, spec: &DeploymentSpec, draft: &Draft) -> Deployment {
+    fn describe(&self, job_type: &JobType, number: u64, spec: &DeploymentSpec, code: &Code<'_>) -> Deployment {
         Deployment {
             version: DeployedVersion { job_type: job_type.clone(), number, digest: spec.digest },
             spec: spec.clone(),
-            code_len: draft.code.len() as u64,
+            code_len: code.len as u64,
             deployed_at: self.store.now(),
             deployed_by: String::new(),
         }
@@ -301,21 +299,20 @@ fn check_can_start(plugin: &Plugin, options: &JobTypeOptions) -> Result<(), Depl
     Ok(())
 }
 
-fn spec_of(draft: &Draft, secret_names: Vec<String>, sealed_secrets: Vec<u8>) -> DeploymentSpec {
-    let code_digest = Digest::of(&draft.code);
+fn spec_of(draft: &Draft, code: &Code<'_>, secret_names: Vec<String>, sealed_secrets: Vec<u8>) -> DeploymentSpec {
     let mut settings = Value::Object(draft.settings.clone());
     settings.sort_all_objects();
     let settings = settings.to_string();
 
     // The digest covers the ciphertext of the secrets. Covering their values would let anyone test guesses.
     let mut digest = Sha256::new();
-    for part in [draft.extension.as_bytes(), &code_digest.0, settings.as_bytes(), &sealed_secrets] {
+    for part in [code.extension.as_bytes(), &code.digest.0, settings.as_bytes(), &sealed_secrets] {
         digest.update(Sha256::digest(part));
     }
     DeploymentSpec {
         digest: Digest(digest.finalize().into()),
-        extension: draft.extension.clone(),
-        code_digest,
+        extension: code.extension.to_owned(),
+        code_digest: code.digest,
         settings,
         secret_names,
         sealed_secrets,

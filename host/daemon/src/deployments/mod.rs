@@ -4,6 +4,7 @@
 //! worker pool asks the [`Loader`] for its handler. `docs/design/deployments.md` explains the design.
 
 mod cache;
+pub(crate) mod code;
 pub(crate) mod deploy;
 mod error;
 mod loader;

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use jobq_daemon::config::Settings;
+use jobq_queue::Digest;
 
 use crate::commands::plugin::application::{Application, Bundle, Ecosystem, HANDLER_DIR, HandlerFile, is_bundle};
 use crate::commands::plugin::build::bundle_all;
@@ -64,6 +65,13 @@ impl Bundles {
             None => return Err(Failure::usage(format!("`{}` is not a handler", file.display())).into()),
         };
         Ok((Self::Built(bundles), file))
+    }
+
+    /// Returns the SHA-256 of `file` if the build knows it. Hashing large bundles takes longer than the rest of a dry run.
+    pub(super) fn digest_of(&self, file: &Path) -> Option<Digest> {
+        let Self::Built(built) = self else { return None };
+        let file = file.canonicalize().ok()?;
+        built.iter().find(|bundle| bundle.file.canonicalize().is_ok_and(|path| path == file))?.digest
     }
 
     /// Refuses `file` if it is a bundle in the plugin directory whose sources may have changed.

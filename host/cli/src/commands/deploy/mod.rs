@@ -73,9 +73,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
             left_out::check_external_types(&project, &replaced)?;
             left_out::note_unreplaced_code(&project, &replaced);
         }
-        if !project.has_settings {
-            plan::keep_settings(&mut project, &replaced, &remote).await?;
-        }
+        plan::complete_requests(&mut project, &replaced, &remote).await?;
         let mut steps = plan::make(&project, replaced, &remote).await?;
         if context.format() == Format::Table {
             output::print(&steps.iter().map(Step::describe).collect::<Vec<_>>().join("\n"))?;

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use hyper::Method;
 use hyper::header::{IF_MATCH, IF_NONE_MATCH};
-use jobq_daemon::api::deployments::DeploymentFields;
+use jobq_daemon::api::deployments::{CodeLanguage, DeploymentFields};
 use jobq_daemon::api::new_schedule::ScheduleFields;
 use jobq_queue::ScheduleSpec;
 use serde::de::IgnoredAny;
@@ -13,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::project::Project;
+use super::project::{Handler, Project};
 use crate::commands::deployment::{self, Version};
 use crate::exit::{self, Code};
 use crate::print::output::print_stderr;
@@ -60,6 +62,15 @@ struct Deployed {
     changes: Vec<String>,
 }
 
+/// The newest version of a deployed type.
+#[derive(Deserialize)]
+struct Newest {
+    digest: String,
+    language: CodeLanguage,
+    code_sha256: String,
+    settings: Option<Box<RawValue>>,
+}
+
 /// The digest of each deployed type's newest version.
 pub(super) type Digests = BTreeMap<String, String>;
 
@@ -68,18 +79,27 @@ pub(super) async fn deployed_digests(remote: &Remote) -> anyhow::Result<Digests>
     Ok(deployed.into_iter().map(|Version { r#type, digest, .. }| (r#type, digest)).collect())
 }
 
-/// Gives each type that is deployed already the settings that it has. Sending none would reset them to the ceiling.
-pub(super) async fn keep_settings(project: &mut Project, deployed: &Digests, remote: &Remote) -> anyhow::Result<()> {
-    #[derive(Deserialize)]
-    struct Newest {
-        settings: Option<Box<RawValue>>,
-    }
-
-    for (name, fields) in &mut project.types {
-        if deployed.contains_key(name.as_str()) {
-            let Newest { settings } = remote.send(Call::new(Method::GET, format!("/v1/types/{name}"))).await?;
-            fields.settings = settings;
-            print_stderr(format!("there is no jobq.toml here, so {name} keeps its settings"));
+/// Completes each request from what is deployed. It gets the code only if that has changed, because a bundle can have
+/// tens of megabytes. Without a jobq.toml it gets the deployed settings, because none would reset them to the ceiling.
+pub(super) async fn complete_requests(
+    project: &mut Project,
+    deployed: &Digests,
+    remote: &Remote,
+) -> anyhow::Result<()> {
+    for (name, Handler { fields, code, code_digest }) in &mut project.types {
+        let mut has_same_code = false;
+        if let Some(digest) = deployed.get(name.as_str()) {
+            let newest: Newest = remote.send(Call::new(Method::GET, format!("/v1/types/{name}"))).await?;
+            has_same_code = newest.digest == *digest
+                && newest.language == fields.language
+                && newest.code_sha256 == code_digest.to_string();
+            if !project.has_settings {
+                fields.settings = newest.settings;
+                print_stderr(format!("there is no jobq.toml here, so {name} keeps its settings"));
+            }
+        }
+        if !has_same_code {
+            fields.source_base64 = Some(STANDARD.encode(code));
         }
     }
     Ok(())
@@ -92,7 +112,7 @@ pub(super) async fn make<'a>(
     remote: &Remote,
 ) -> anyhow::Result<Vec<Step<'a>>> {
     let mut steps = Vec::new();
-    for (name, fields) in &project.types {
+    for (name, Handler { fields, .. }) in &project.types {
         let replaces = digests.remove(name.as_str());
         let call = deploy_call(&format!("/v1/types/{name}?dry_run=true"), fields, replaces.as_deref())?;
         let checked = remote.send(call).await;

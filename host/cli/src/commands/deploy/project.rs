@@ -5,8 +5,6 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Context as _;
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use jobq_daemon::api::deployments::{CodeLanguage, DeploymentFields};
 use jobq_daemon::config::{CEILING_KEYS, ConfigError, Settings};
 use jobq_queue::{Digest, JobType, ScheduleSpec};
@@ -24,12 +22,20 @@ const LOCAL_KEYS: [&str; 5] = ["handler", "plugin", "digest", "secrets", "grants
 
 /// The handlers and schedules to deploy.
 pub(super) struct Project {
-    pub(super) types: BTreeMap<JobType, DeploymentFields>,
+    pub(super) types: BTreeMap<JobType, Handler>,
     pub(super) schedules: Vec<ScheduleSpec>,
     /// The types that workers run, which aren't deployed.
     pub(super) external: Vec<JobType>,
     /// Whether there is a jobq.toml. Without one, nothing says what the types' settings should be.
     pub(super) has_settings: bool,
+}
+
+/// One job type to deploy.
+pub(super) struct Handler {
+    /// The request, which has no code until that turns out to differ from what is deployed.
+    pub(super) fields: DeploymentFields,
+    pub(super) code: Vec<u8>,
+    pub(super) code_digest: Digest,
 }
 
 /// Where the values of secrets come from.
@@ -144,11 +150,12 @@ impl SettingsFile {
         Ok(types)
     }
 
-    fn deployment(&self, job_type: &JobType, file: &Path, bundles: &Bundles) -> anyhow::Result<DeploymentFields> {
+    fn deployment(&self, job_type: &JobType, file: &Path, bundles: &Bundles) -> anyhow::Result<Handler> {
         if !file.exists() {
             return Err(Failure::new(Code::NotFound, format!("there is no file `{}`", file.display())).into());
         }
         let code = fs::read(file).with_context(|| format!("cannot read `{}`", file.display()))?;
+        let code_digest = bundles.digest_of(file).unwrap_or_else(|| Digest::of(&code));
         self.check_digest(job_type, &code)?;
         bundles.check_is_current(file, &self.settings)?;
 
@@ -156,13 +163,14 @@ impl SettingsFile {
         let settings = merged(&self.written["defaults"], &table);
         let lists_secrets = !table["secrets"].is_null() || !table["grants"].is_null();
         let secrets = if lists_secrets { Some(self.secrets_of(job_type)?) } else { None };
-        Ok(DeploymentFields {
+        let fields = DeploymentFields {
             language: CodeLanguage::of_extension(extension_of(&file.file_name().unwrap_or_default().to_string_lossy())),
             source: None,
-            source_base64: Some(STANDARD.encode(code)),
+            source_base64: None,
             settings: Some(to_raw_value(&settings)?),
             secrets,
-        })
+        };
+        Ok(Handler { fields, code, code_digest })
     }
 
     /// Returns the table that applies to a type in this project: its own, or else that of its pattern.
@@ -176,9 +184,9 @@ impl SettingsFile {
     }
 
     fn check_digest(&self, job_type: &JobType, code: &[u8]) -> Result<(), Failure> {
-        let found = Digest::of(code).0;
         if let Some(options) = self.settings.plugins.types.get(job_type.as_str())
-            && let Some(reason) = pin_refusal(found, options.pin)
+            && options.pin.is_some()
+            && let Some(reason) = pin_refusal(Digest::of(code).0, options.pin)
         {
             return Err(Failure::new(Code::Problems, format!("`{job_type}` is refused: {reason}")));
         }

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::deployments::{DeploymentFields, DeploymentObject, VersionObject};
 use crate::deployments::DeployError;
+use crate::deployments::code::DraftCode;
 use crate::deployments::deploy::{Draft, DraftSecrets, Outcome, Precondition};
 use crate::server::app::App;
 use crate::server::problem::Problem;
@@ -189,12 +190,17 @@ async fn stored_versions(app: &App, client: &Client, name: &str) -> Result<Vec<D
 fn parse(body: &[u8]) -> Result<Draft, Problem> {
     let invalid = |what: String| Problem::bad_request(format!("invalid request body: {what}"));
     let fields: DeploymentFields = serde_json::from_slice(body).map_err(|error| invalid(error.to_string()))?;
+    let given = |bytes: Vec<u8>| DraftCode::Given {
+        extension: fields.language.extension(&bytes).to_owned(),
+        bytes: bytes.into(),
+    };
     let code = match (fields.source, fields.source_base64) {
-        (Some(source), None) => source.into_bytes(),
+        (None, None) => DraftCode::Keep(fields.language),
+        (Some(source), None) => given(source.into_bytes()),
         (None, Some(encoded)) => {
-            STANDARD.decode(encoded).map_err(|error| invalid(format!("`source_base64`: {error}")))?
+            given(STANDARD.decode(encoded).map_err(|error| invalid(format!("`source_base64`: {error}")))?)
         }
-        _ => return Err(invalid("expected either `source` or `source_base64`".to_owned())),
+        (Some(_), Some(_)) => return Err(invalid("expected either `source` or `source_base64`".to_owned())),
     };
 
     let settings = fields.settings.as_ref().map_or("{}", |settings| settings.get());
@@ -203,7 +209,7 @@ fn parse(body: &[u8]) -> Result<Draft, Problem> {
     }
     let settings = serde_json::from_str(settings).map_err(|error| invalid(format!("`settings`: {error}")))?;
     let secrets = fields.secrets.map_or(DraftSecrets::Keep, DraftSecrets::Given);
-    Ok(Draft { extension: fields.language.extension(&code).to_owned(), code: code.into(), settings, secrets })
+    Ok(Draft { code, settings, secrets })
 }
 
 fn result(Outcome { deployment, changes, .. }: Outcome) -> (HeaderMap, DeployResult) {

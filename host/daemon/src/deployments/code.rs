@@ -1,0 +1,57 @@
+//! The code of a new version, which a request either sends or keeps.
+
+use std::sync::Arc;
+
+use jobq_queue::{Deployment, DeploymentSpec, Digest};
+
+use super::error::DeployError;
+use super::loader::Loader;
+use crate::api::deployments::CodeLanguage;
+
+/// Where the code of a new version comes from.
+pub(crate) enum DraftCode {
+    /// That of the newest version is kept. It must be in this language.
+    Keep(CodeLanguage),
+    /// `extension` is the one that the code would have as a file.
+    Given { extension: String, bytes: Arc<[u8]> },
+}
+
+/// The code of a new version. Code that is kept is read from the database only if it is needed.
+pub(super) struct Code<'a> {
+    pub(super) extension: &'a str,
+    pub(super) digest: Digest,
+    pub(super) len: usize,
+    bytes: Bytes<'a>,
+}
+
+enum Bytes<'a> {
+    Given(&'a Arc<[u8]>),
+    Of(&'a Deployment),
+}
+
+impl<'a> Code<'a> {
+    pub(super) fn of(draft: &'a DraftCode, newest: Option<&'a Deployment>) -> Result<Self, DeployError> {
+        match (draft, newest) {
+            (DraftCode::Given { extension, bytes }, _) => {
+                Ok(Self { extension, digest: Digest::of(bytes), len: bytes.len(), bytes: Bytes::Given(bytes) })
+            }
+            (DraftCode::Keep(language), Some(newest))
+                if *language == CodeLanguage::of_extension(&newest.spec.extension) =>
+            {
+                let DeploymentSpec { extension, code_digest, .. } = &newest.spec;
+                Ok(Self { extension, digest: *code_digest, len: newest.code_len as usize, bytes: Bytes::Of(newest) })
+            }
+            (DraftCode::Keep(_), _) => {
+                let message = "expected `source` or `source_base64`, because the type has no code in this language";
+                Err(DeployError::Invalid(message.to_owned()))
+            }
+        }
+    }
+
+    pub(super) async fn read(&self, loader: &Loader) -> Result<Arc<[u8]>, DeployError> {
+        match self.bytes {
+            Bytes::Given(bytes) => Ok(bytes.clone()),
+            Bytes::Of(deployment) => loader.stored_code(deployment).await,
+        }
+    }
+}
