@@ -32,6 +32,11 @@ class Application:
     def build(self) -> subprocess.CompletedProcess:
         return self.execute(self.jobq, "plugin", "build")
 
+    def rebuilt(self) -> list[str]:
+        """Builds, and returns the job types whose bundles have changed."""
+        bundles = json.loads(self.execute(self.jobq, "plugin", "build", "-o", "json").stdout)
+        return [Path(bundle["file"]).stem for bundle in bundles if bundle["changed"]]
+
     def build_concurrently(self) -> None:
         with ThreadPoolExecutor() as pool:
             for build in [pool.submit(self.build) for _ in range(3)]:

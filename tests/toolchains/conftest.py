@@ -1,12 +1,16 @@
 """The fixtures and options that all tests share."""
 
+import json
 import os
 import signal
+import subprocess
 
 import pytest
 
 from daemon import Daemon
-from tools import REPO, environment
+from tools import HERE, REPO, environment, python_with
+
+SERVERS = HERE / "libraries/servers"
 
 
 def pytest_addoption(parser):
@@ -42,3 +46,20 @@ def jobq() -> str:
 def new_daemon(jobq, tmp_path_factory):
     """Returns a function that makes a daemon with the given settings. A `with` block runs the daemon."""
     return lambda settings: Daemon(jobq, tmp_path_factory.mktemp("daemon"), settings, environment())
+
+
+@pytest.fixture(scope="module")
+def authority(tmp_path_factory) -> str:
+    """The file to which the servers write their certificate authority."""
+    return str(tmp_path_factory.mktemp("servers") / "authority.pem")
+
+
+@pytest.fixture(scope="module")
+def servers(authority):
+    """The URL of each server."""
+    python = python_with((SERVERS / "requirements.txt").read_text().split())
+    with subprocess.Popen([python, "-B", SERVERS, authority], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        try:
+            yield json.loads(process.stdout.readline())
+        finally:
+            process.kill()

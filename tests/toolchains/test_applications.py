@@ -111,6 +111,43 @@ class TestPluginDirectory:
         assert app.build().stdout == "plugins/a.js is up to date\n"
         assert (app.dir / "plugins/a.js").stat().st_ino == inode
 
+    def test_only_the_handlers_that_import_a_file_are_rebuilt(self, app):
+        app.write({"jobs/a.js": HANDLER, "jobs/b.js": "export const handle = (_, ctx) => ctx.enqueue('a')"})
+        app.write({"jobs/c.js": "export const handle = async () => (await import('./a.js')).handle()"})
+        app.build()
+        app.write({"jobs/a.js": "export const handle = () => 2"})
+        assert app.rebuilt() == ["a", "c"]
+        assert app.result("c") == 2
+
+    @pytest.mark.parametrize(
+        "source, change",
+        [
+            ("./lib/rate", {"lib/rate.js": "export default 2"}),
+            ("./lib/rate", {"lib/rate.ts": "export default 2"}),
+            ("rate", {"base.json": '{"compilerOptions": {"paths": {"rate": ["./two.js"]}}}'}),
+            ("rate", {"local/rate.js": "export default 2"}),
+            ("rate", {"node_modules/rate/package.json": '{"main": "two.js"}'}),
+            ("rate", {"node_modules/rate/index.js": "export default 2"}),
+        ],
+    )
+    def test_a_bundle_is_never_stale(self, app, source, change):
+        app.write(dict.fromkeys(["lib/rate.js", "node_modules/rate/index.js"], "export default 1"))
+        app.write(dict.fromkeys(["two.js", "node_modules/rate/two.js"], "export default 2"))
+        app.write({"tsconfig.json": '{"extends": "./base.json"}', "base.json": '{"compilerOptions": {"baseUrl": "local"}}'})
+        app.write({"node_modules/rate/package.json": "{}", "rate.js": f"export {{ default }} from '{source}'"})
+        app.write({"jobs/a.js": "import rate from '../rate.js'; export const handle = () => rate"})
+        app.build()
+        assert app.rebuilt() == []
+        app.write(change)
+        app.build()
+        assert app.result("a") == 2
+
+    def test_every_build_says_what_attempts_repeat(self, app):
+        app.write({"jobs/a.js": "const url = process.env.URL\nexport const handle = () => url", "jobq.toml": "[jobs.a]\nenv.URL = 'x'"})
+        for _ in range(2):
+            notes = app.build().stderr
+            assert "jobs/a.js:1, so the code from there on runs in every attempt" in notes and "`reuse = true`" in notes
+
     @pytest.mark.parametrize("script", ["a.js", "a.ts"])
     def test_a_hand_written_script_is_kept(self, app, script):
         app.write({"jobs/a.js": HANDLER, f"plugins/{script}": "// Mine."})

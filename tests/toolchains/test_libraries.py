@@ -66,23 +66,6 @@ def plugin_of(project: Project | Application, check: str) -> Path:
 
 
 @pytest.fixture(scope="module")
-def authority(tmp_path_factory) -> str:
-    """The file to which the servers write their certificate authority."""
-    return str(tmp_path_factory.mktemp("servers") / "authority.pem")
-
-
-@pytest.fixture(scope="module")
-def servers(authority):
-    """The URL of each server."""
-    python = python_with((LIBRARIES / "servers/requirements.txt").read_text().split())
-    with subprocess.Popen([python, "-B", LIBRARIES / "servers", authority], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
-        try:
-            yield json.loads(process.stdout.readline())
-        finally:
-            process.kill()
-
-
-@pytest.fixture(scope="module")
 def build(jobq, tmp_path_factory):
     """Returns a function that builds a project once, and returns the project and the finished build command."""
 

@@ -83,6 +83,61 @@ class TestModules:
         assert "add that to `dependencies` in pyproject.toml" in app.build_error()
 
 
+class TestRebuilds:
+    @pytest.fixture(autouse=True)
+    def handlers(self, app):
+        app.write({"jobs/a.py": returning("1"), "jobs/b.py": "RATE = 1\n" + returning("1")})
+
+    def test_a_mention_or_a_test_is_not_an_import(self, app):
+        app.write({"jobq.toml": '[jobs.outside]\nhandler = "external"', "jobs/outside.py": returning("1")})
+        app.write({"jobs/a.py": returning("ctx.enqueue('b', 'b.pdf')"), "test_b.py": "from jobs import b, outside"})
+        app.write({"shop/b.py": "import importlib.metadata", "shop/api.py": "from shop import b\nfrom .b import *"})
+        app.build()
+        app.write({"jobs/b.py": returning("2")})
+        assert app.rebuilt() == ["b"]
+        app.write({"jobs/outside.py": returning("2"), "test_b.py": "", "jobs/c.py": returning("3")})
+        assert app.rebuilt() == ["c"]
+
+    @pytest.mark.parametrize(
+        "statement",
+        [
+            "from jobs import b; ctx.enqueue(b, {})",
+            "from . import b",
+            "import jobs.b as b",
+            "from jobs.c import b",
+            "from shop import b",
+            "import importlib; b = importlib.import_module('.' + chr(98), 'jobs')",
+            "b = __import__('jo' + 'bs.b').b",
+            "import pydoc; b = pydoc.locate('jobs.b')",
+            "import pydoc; b = pydoc.locate(f'jobs.{chr(98)}')",
+            "import pydoc; b = pydoc.locate('sh' + 'op.b')",
+            "import sys; sys.path.append('/jobq/app/jobs'); import b",
+        ],
+    )
+    def test_an_imported_handler_is_never_stale(self, app, statement):
+        app.write({"jobq.toml": '[jobs.a]\nenqueue = ["b"]'})
+        app.write({"jobs/a.py": f"def handle(payload, ctx):\n    {statement}\n    return b.RATE"})
+        app.write({"jobs/c.py": "from .b import handle\nfrom . import b"})
+        if "shop" in statement or "'sh'" in statement:
+            app.write({"shop.py": "from jobs import b"})
+        app.build()
+        app.write({"jobs/b.py": "RATE = 2\n" + returning("1")})
+        app.build()
+        assert app.result("a") == 2
+
+    def test_a_handler_that_no_code_names_comes_with_its_remedy(self, app):
+        app.write({"jobs/a.py": "import pickle\n" + returning("pickle.loads(b'cjobs.b\\nRATE\\n.')")})
+        app.build()
+        assert "add an `import` statement for that handler" in app.attempt("a")["error"]
+
+    def test_an_unchanged_bundle_is_loaded_again_for_other_settings(self, app):
+        app.write({"jobs/a.py": "import os\nos.environ['KEY']\n" + returning("1"), "jobq.toml": "[jobs.a]\nenv.KEY = '1'"})
+        app.build()
+        assert app.rebuilt() == []
+        app.write({"jobq.toml": ""})
+        assert "KeyError" in app.build_error()
+
+
 class TestFiles:
     @pytest.fixture(autouse=True)
     def handler(self, app):
@@ -267,6 +322,13 @@ class TestSnapshot:
         app.build()
         assert app.result("a") == "set"
 
+    def test_reuse_is_suggested_unless_it_is_on(self, app):
+        app.write({"jobs/a.py": "import time\ntime.time()\n" + returning("1")})
+        assert "`reuse = true`" in app.build().stderr
+        app.write({"jobq.toml": "[defaults]\nreuse = true"})
+        notes = app.build().stderr
+        assert "runs once per instance" in notes and "`reuse" not in notes
+
     def test_a_changed_local_package_is_installed_again(self, app):
         app.write({"jobs/a.py": "import local\n" + returning("local.VALUE")})
         for value in (1, 2):
@@ -309,6 +371,7 @@ class TestVersions:
         error = app.build_error()
         assert "bcrypt (required by pyproject.toml) needs native code" in error and 'handler = "external"' in error
         assert "argon2-cffi-bindings (required by argon2-cffi)" in error
+        assert "argon2" not in app.build_error()
 
 
 class TestSdkPackage:
@@ -365,6 +428,20 @@ class TestDev:
             app.write({"shop.py": "import missing"})
             wait_for_log(app, dev, "No module named 'missing'")
             assert enqueue(app, "a") == 2
+        assert "No module named 'missing'" in app.build_error()
+
+    def test_only_new_notes_are_printed(self, app):
+        top_level = "import time\ntime.time()\n"
+        app.write({"jobs/a.py": top_level + returning("1")})
+        with app.dev() as dev:
+            wait_for_result(app, dev, "a", 1)
+            app.write({"jobs/a.py": top_level + returning("2")})
+            wait_for_result(app, dev, "a", 2)
+            app.write({"rates.csv": ""})
+            wait_for_log(app, dev, "pyproject.toml, rates.csv")
+        log = (app.dir / "dev.log").read_text()
+        assert log.count("data files in the bundles") == 1 and log.count("reads the clock") == 1
+        assert not re.search("pyproject.toml:.*jobq.db", log)
 
     # The watcher skips databases, unless they are bundled.
     @pytest.mark.parametrize("file", ["rates.txt", "rates.db"])
