@@ -90,6 +90,8 @@ def is_applications(future: asyncio.Future[Any]) -> bool:
 
 def create_future(loop: asyncio.BaseEventLoop) -> asyncio.Future[Any]:
     future = asyncio.Future(loop=loop)
+    if left_over.running > 0:
+        left_over.mark(future)
     if sys._getframe(1).f_code in FORWARDERS:
         watch(future)
     return future

@@ -34,11 +34,12 @@ def mark(future: asyncio.Future) -> None:
 
 
 def is_left_over(source: object = None) -> bool:
-    """Whether an earlier attempt has scheduled a callback, created a future, or else started the calling code."""
+    """Whether `source`, a callback or a future, belongs to an earlier attempt. Without it, checks the calling code."""
     if isinstance(source, asyncio.Handle):
         attempt = source.get_context().get(started_by)
-    elif hasattr(source, "_jobq_attempt"):
-        attempt = source._jobq_attempt
+    elif source is not None:
+        # A future that was built directly has no mark, so it may be as old as the instance.
+        attempt = getattr(source, "_jobq_attempt", 0)
     elif is_collecting:
         return True
     else:
@@ -49,7 +50,7 @@ def is_left_over(source: object = None) -> bool:
 def report(failure: BaseException | str) -> None:
     """Logs a failure of work that is left over. The instance may now be in any state, so it gets no further job."""
     text = failure if isinstance(failure, str) else described(failure)
-    message = f"work that a finished job had left running has failed, which doesn't affect this job: {text}"
+    message = f"a timer or task from an earlier job failed (this job is unaffected): {text}"
     log.write(log.Level.WARN, printable(message))
     reuse.retire(reuse.Reason.LATE_ERROR)
 

@@ -12,6 +12,7 @@ from .files import unclosed
 from .files.archive import PROJECT
 from .logs import HostLog
 from .net import connection, sockets
+from .net.endpoint import has_unseen_event
 
 # The exit hooks that the application itself has registered. Common libraries register hooks just to release resources,
 # and without threads, a library has no background work to finish.
@@ -31,6 +32,8 @@ def pause() -> None:
     flush_output()
     sockets.test_ports()
     connection.undelivered.clear()
+    if has_unseen_event():
+        reuse.retire(reuse.Reason.CONNECTION)
     if unclosed.flush():
         reuse.retire(reuse.Reason.OPEN_FILE)
         run()

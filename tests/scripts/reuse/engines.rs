@@ -1,11 +1,12 @@
 //! What each engine keeps from one attempt to the next, and what it doesn't.
 
+use jobq_harness::eventually;
 use serde_json::{Value, json};
 
 use super::support::{DATA, Echo, javascript, python, respond_with};
 use crate::server::client::Served;
 
-const LATE_ERROR: &str = "work that a finished job had left running has failed";
+const LATE_ERROR: &str = "a timer or task from an earlier job failed";
 
 #[test]
 fn javascript_gives_each_attempt_its_own_log_trace_context_and_steps() {
@@ -36,9 +37,6 @@ fn each_attempt_has_its_own_log_trace_context_and_steps(served: &Served) {
     // Another job's timer doesn't count as the workflow's own.
     served.act("leave_timer").warm_value();
     assert_ne!(served.act("step").warm_value(), served.act("step").warm_value());
-    for _ in 0..2 {
-        assert_eq!(served.act("race").warm_value(), false, "the loser of the last race wasn't unwound");
-    }
 
     served.act("keep_context").warm_value();
     let job = served.act("use_old_context");
@@ -47,8 +45,32 @@ fn each_attempt_has_its_own_log_trace_context_and_steps(served: &Served) {
 }
 
 #[test]
+fn the_loser_of_a_race_in_javascript_neither_runs_nor_outlives_its_job() {
+    let served = javascript("");
+    let job = served.act("race");
+    assert!(job.number() == 1 && !job.log.contains(&"escalated".to_owned()), "{job:?}");
+    served.await_discards("open_wait", 1);
+}
+
+#[test]
+fn the_loser_of_a_race_in_python_releases_what_it_holds() {
+    let served = python("");
+    served.act("race").fresh_value();
+    assert_eq!(served.act("race").warm_value(), false);
+}
+
+#[test]
 fn in_javascript_an_earlier_job_never_fails_a_later_one() {
-    an_earlier_job_never_fails_a_later_one(&javascript(""));
+    let silent = respond_with("");
+    let served = javascript(&format!("http = ['http://127.0.0.1:{silent}']"));
+    an_earlier_job_never_fails_a_later_one(&served);
+
+    served.act("leave_exit_code").fresh_value();
+    served.act("await_timer").warm_value();
+
+    served.act_with("leave_request", json!({ "port": silent })).fresh_value();
+    let job = served.act("sleep");
+    assert!(job.attempt["outcome"] == "snoozed" && job.attempt["warm"] == true, "{job:?}");
 }
 
 #[test]
@@ -57,9 +79,10 @@ fn in_python_an_earlier_job_never_fails_a_later_one() {
     an_earlier_job_never_fails_a_later_one(&served);
 
     served.act("leave_garbage").fresh_value();
+    served.act("leave_failed_future").warm_value();
     let job = served.act("collect_garbage");
     job.warm_value();
-    assert_eq!(job.log.iter().filter(|line| line.contains(LATE_ERROR)).count(), 2, "{job:?}");
+    assert_eq!(job.log.iter().filter(|line| line.contains(LATE_ERROR)).count(), 3, "{job:?}");
 }
 
 fn an_earlier_job_never_fails_a_later_one(served: &Served) {
@@ -76,11 +99,20 @@ fn an_earlier_job_never_fails_a_later_one(served: &Served) {
 }
 
 #[test]
-fn an_error_in_the_callback_of_a_kept_connection_fails_the_job_that_has_used_it() {
+fn an_error_in_the_callback_of_a_kept_connection_or_timer_fails_the_job_that_uses_it() {
     let echo = Echo::start();
     let served = javascript(&echo.grant());
     served.act_with("echo", json!({ "port": echo.port, "bytes": 1 })).fresh_value();
     served.act_with("fail_in_answer", json!({ "port": echo.port })).assert_warm_failure("failed", "boom");
+
+    served.act_with("debounce", json!({ "fails": false })).fresh_value();
+    served.act_with("debounce", json!({ "fails": true })).assert_warm_failure("failed", "boom");
+
+    served.act_with("echo", json!({ "port": echo.port, "bytes": 1 })).fresh_value();
+    let id = served.project.enqueue("a", r#"{"action": "fail_in_message"}"#, &[]);
+    eventually("the listener", || served.project.jobq(&["logs", &id]).stdout.contains("listening").then_some(()));
+    echo.publish();
+    assert!(served.project.await_death(&id).contains("boom"));
 }
 
 #[test]
@@ -113,6 +145,9 @@ fn python_keeps_its_event_loop_and_connections_but_closes_its_files() {
         served.act_with("echo", json!({ "port": echo.port, "bytes": 1 })).warm_value();
     }
     assert_eq!(echo.connections(), 1);
+
+    served.act("overlook_reset").warm_value();
+    served.act_with("echo", json!({ "port": echo.port, "bytes": 1 })).fresh_value();
 
     served.act("leave_archive_open").warm_value();
     assert_eq!(served.act("read_archive").fresh_value(), "text");

@@ -15,7 +15,7 @@ let socket
 let oldContext
 let isArmed = false
 let hasFired = false
-let isHeld = false
+let debounce
 
 export async function handle({ action = 'nothing', ...options }, ctx) {
   jobs += 1
@@ -70,17 +70,12 @@ const actions = {
   },
   step: (_, ctx) => ctx.step('charge', () => ctx.jobId),
   async race(_, ctx) {
-    const wasHeld = isHeld
-    async function loser() {
-      isHeld = true
-      try {
-        await ctx.waitForSignal('never')
-      } finally {
-        isHeld = false
-      }
-    }
-    await Promise.race([loser(), ctx.step('winner', () => 1)])
-    return wasHeld
+    const loser = ctx.waitForSignal('never').catch(() => console.log('escalated'))
+    await Promise.race([loser, ctx.step('winner', () => 1)])
+  },
+  async sleep(_, ctx) {
+    await ctx.step('arm', actions.await_timer)
+    await ctx.sleep('pause', '1h')
   },
   keep_context: (_, ctx) => void (oldContext = ctx),
   async use_old_context() {
@@ -97,6 +92,13 @@ const actions = {
   leave_failing_timer: () => whenArmed(fail),
   leave_failing_task: () => whenArmed(async () => fail()),
   leave_failing_callback: () => whenArmed(() => queueMicrotask(fail)),
+  leave_exit_code: () => whenArmed(() => (process.exitCode = 'boom')),
+  leave_request: ({ port }) => whenArmed(() => fetch(`http://127.0.0.1:${port}`)),
+  async debounce({ fails }) {
+    kept.push(fails)
+    debounce = debounce?.refresh() ?? setTimeout(() => kept.pop() && fail(), 1)
+    await delay(1)
+  },
   async await_timer() {
     isArmed = true
     while (!hasFired) await delay(1)
@@ -121,6 +123,11 @@ const actions = {
     peer.once('data', fail)
     peer.write('x')
     await once(peer, 'data')
+  },
+  async fail_in_message() {
+    socket.once('data', fail)
+    console.log('listening')
+    await once(socket, 'data')
   },
   async connect({ port, count }) {
     for (let opened = 0; opened < count; opened++) {

@@ -8,6 +8,7 @@ import gzip
 import inspect
 import logging
 import os
+import select
 import socket
 import urllib.request
 import weakref
@@ -148,7 +149,13 @@ def leave_garbage(ctx):
     cycle.append(cycle)
 
 
+def leave_failed_future(ctx):
+    kept.append(asyncio.get_running_loop().create_future())
+    kept[-1].set_exception(ValueError("boom"))
+
+
 def collect_garbage(ctx):
+    kept.clear()
     gc.collect()
 
 
@@ -186,3 +193,11 @@ def echo(ctx, port, bytes):
     peer.sendall(b"\0" * bytes)
     while bytes > 0:
         bytes -= len(peer.recv(bytes))
+
+
+def overlook_reset(ctx):
+    """Makes the peer reset the connection, and lets the engine notice that without reading from the socket."""
+    peer.sendall(b"!")
+    poller = select.poll()
+    poller.register(peer, select.POLLIN)
+    poller.poll()

@@ -50,13 +50,27 @@ fn a_warm_attempt_is_stopped_at_its_limits_of_time_and_memory() {
 }
 
 #[test]
+fn a_job_that_earlier_ones_have_left_too_little_memory_completes_in_its_retry() {
+    let served = javascript("memory = '64MiB'\nbackoff = { base = '1h' }");
+    let leave_less_room = || served.act_with("leak", json!({ "mebibytes": 16 })).number();
+    leave_less_room();
+    let id = served.project.enqueue("a", r#"{"action": "leak", "mebibytes": 32}"#, &["--max-attempts", "2"]);
+    let failed = served.project.await_status(&id, "failed");
+    assert!(failed["error"].as_str().unwrap().contains("the instance was reused"), "{failed}");
+
+    leave_less_room();
+    assert_eq!(served.project.jobq(&["retry", &id]).code, 0);
+    assert_eq!(served.project.await_status(&id, "completed")["attempts_log"][1]["warm"], false);
+}
+
+#[test]
 fn the_connections_of_earlier_attempts_count_as_open() {
     let echo = Echo::start();
     let served = javascript(&echo.grant());
-    let connect = || served.act_with("connect", json!({ "port": echo.port, "count": 40 }));
-    connect().fresh_value();
+    let connect = |count: u32| served.act_with("connect", json!({ "port": echo.port, "count": count }));
+    assert_eq!([20, 20, 30].map(|count| connect(count).number()), [1, 2, 1]);
 
-    let job = connect();
+    let job = connect(40);
     job.assert_warm_failure("failed", "");
     assert!(job.log.iter().any(|line| line.contains("have 64 open at once")), "{job:?}");
 }

@@ -1,8 +1,8 @@
 //! A daemon whose type `a` has `reuse = true`, and runs handler.js or handler.py.
 
-use std::io::{self, BufRead, BufReader, Write};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 use std::{fs, thread};
 
 use jobq_harness::eventually;
@@ -111,10 +111,10 @@ impl Served {
     }
 }
 
-/// A TCP server that sends back what it receives.
+/// A TCP server that sends back what it receives. If that is `!`, it closes with the byte unread, which causes a reset.
 pub(super) struct Echo {
     pub(super) port: u16,
-    accepted: Arc<Mutex<Vec<TcpStream>>>,
+    accepted: Arc<Mutex<Vec<Weak<TcpStream>>>>,
 }
 
 impl Echo {
@@ -122,8 +122,9 @@ impl Echo {
         let accepted = Arc::new(Mutex::new(Vec::new()));
         let streams = Arc::clone(&accepted);
         let port = listen(move |stream| {
-            streams.lock().unwrap().push(stream.try_clone().unwrap());
-            thread::spawn(move || io::copy(&mut &stream, &mut &stream));
+            let stream = Arc::new(stream);
+            streams.lock().unwrap().push(Arc::downgrade(&stream));
+            thread::spawn(move || echo(&stream));
         });
         Self { port, accepted }
     }
@@ -137,10 +138,30 @@ impl Echo {
     }
 
     pub(super) fn close_all(&self) {
-        for stream in self.accepted.lock().unwrap().iter() {
+        for stream in self.open() {
             _ = stream.shutdown(Shutdown::Both);
         }
     }
+
+    /// Sends a byte that no client has asked for.
+    pub(super) fn publish(&self) {
+        for stream in self.open() {
+            (&*stream).write_all(b"x").unwrap();
+        }
+    }
+
+    fn open(&self) -> Vec<Arc<TcpStream>> {
+        self.accepted.lock().unwrap().iter().filter_map(Weak::upgrade).collect()
+    }
+}
+
+fn echo(mut stream: &TcpStream) -> io::Result<()> {
+    let mut bytes = [0; 4096];
+    while stream.peek(&mut bytes)? > 0 && bytes[0] != b'!' {
+        let length = stream.read(&mut bytes)?;
+        stream.write_all(&bytes[..length])?;
+    }
+    Ok(())
 }
 
 /// Starts an HTTP server that sends `response` for the first request of each connection, and keeps that open.

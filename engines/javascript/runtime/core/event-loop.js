@@ -5,7 +5,7 @@ import { runInContext } from './async-context.js'
 import { now } from './clock.js'
 import { waitForIo, watchers } from './io.js'
 import { reportError, runCallback, runMicrotasks, uncaught, unhandledRejections } from './microtasks.js'
-import { withoutOwner } from './owner.js'
+import { isLeftOver, withoutOwner } from './owner.js'
 import { immediates, timers } from './timers.js'
 
 /** The callbacks that run as soon as no microtask is left. */
@@ -24,6 +24,13 @@ export function hasUnfinishedWork() {
   // Most attempts schedule nothing, and this check is the cheaper one.
   if (watchers.size + immediates.size + timers.length === 0) return false
   return hasImmediates() || watchers.values().some(isTransfer) || timers.some(isTransfer)
+}
+
+/** Like `hasUnfinishedWork`, but without the work of earlier attempts. */
+export function hasOwnUnfinishedWork() {
+  const isOwn = (handle) => !isLeftOver(handle.context)
+  if (immediates.values().filter(isOwn).some(hasRef)) return true
+  return watchers.values().filter(isOwn).some(isTransfer) || timers.filter(isOwn).some(isTransfer)
 }
 
 /** Runs until an error is uncaught or `shouldContinue` returns false, which it must if no callback is pending. */

@@ -1,9 +1,9 @@
 // Whose code is running: the handler's own, a step's, or nobody's. The SDK's workflow/environment.js defines that.
 //
 // The owner is a part of the async context. The event loop removes it for callbacks of I/O and of unreferenced timers.
-// So is the attempt that has started the code, because timers and connections outlive it if the instance is reused.
+// The context also records which attempt started the code, because timers outlive their attempt in a reused instance.
 
-import { currentContext, enterContext, runInContext } from './async-context.js'
+import { currentContext, runInContext } from './async-context.js'
 
 const OWNER = Symbol('owner')
 const ATTEMPT = Symbol('attempt')
@@ -19,19 +19,15 @@ export function endAttempt() {
 /** Returns the attempt that has started the code. Code that the runtime itself calls belongs to the running one. */
 export const attemptOf = (context) => context?.get(ATTEMPT) ?? running
 
-/** Whether an attempt that has ended has started the code. */
+export const runningAttempt = () => running
+
+/** Whether the code was started by an earlier attempt. */
 export const isLeftOver = (context) => attemptOf(context) !== running
 
-/** Returns the current context, for a callback that may be called in a later attempt. */
-export function lastingContext() {
-  const context = currentContext()
-  return context?.has(ATTEMPT) ? context : new Map(context).set(ATTEMPT, running)
-}
-
-/** Makes the rest of an I/O callback belong to `attempt`. */
-export function continueFor(attempt) {
-  const context = currentContext()
-  if (context?.get(ATTEMPT) !== attempt) enterContext(new Map(context).set(ATTEMPT, attempt).set(OWNER, undefined))
+/** Returns a context that belongs to `attempt`, even once that has ended. In another attempt, it has no owner. */
+export function withAttempt(context, attempt) {
+  if (context?.get(ATTEMPT) === attempt) return context
+  return new Map(context).set(ATTEMPT, attempt).set(OWNER, undefined)
 }
 
 /** Returns `handler`, `step` or undefined. */
@@ -40,7 +36,9 @@ export const ownerOf = (context) => (isLeftOver(context) ? undefined : context?.
 export const currentOwner = () => ownerOf(currentContext())
 
 /** Returns a context that differs only in having no owner. */
-export const withoutOwner = (context) => (ownerOf(context) === undefined ? context : new Map(context).set(OWNER, undefined))
+export function withoutOwner(context) {
+  return ownerOf(context) === undefined ? context : new Map(context).set(OWNER, undefined)
+}
 
 /** Calls `callback` as code of the running attempt. */
 export function runAs(owner, callback) {

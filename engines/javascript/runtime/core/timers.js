@@ -1,8 +1,9 @@
 // `setTimeout`, `setInterval` and `setImmediate`, with Node's handles.
 
+import { currentContext } from './async-context.js'
 import { now } from './clock.js'
 import { checkCallback } from './microtasks.js'
-import { currentOwner, lastingContext } from './owner.js'
+import { attemptOf, currentOwner, withAttempt } from './owner.js'
 import { currentSites } from './stack.js'
 
 /** As in Node, a longer or invalid delay is 1 ms. */
@@ -20,7 +21,7 @@ let lastId = 0
 
 class Handle {
   #hasRef = true
-  context = lastingContext()
+  context = withAttempt(currentContext(), attemptOf(currentContext()))
 
   constructor(callback, args) {
     checkCallback(callback)
@@ -58,16 +59,21 @@ class Timeout extends Handle {
     super(callback, args)
     this.#delay = delay >= 1 && delay <= MAX_DELAY ? Math.trunc(delay) : 1
     this.repeats = repeats
-    this.refresh()
+    this.#schedule()
   }
 
-  /** Restarts the delay. */
+  /** Restarts the delay. The timer then belongs to the caller's attempt. */
   refresh() {
     if (this.isCleared) return this
+    this.context = withAttempt(this.context, attemptOf(currentContext()))
+    this.#schedule()
+    return this
+  }
+
+  #schedule() {
     this.unschedule()
     this.due = now('sets a timer') + this.#delay
     timers.splice(indexAfter(this.due), 0, this)
-    return this
   }
 
   close() {
@@ -79,7 +85,7 @@ class Timeout extends Handle {
 
   /** Called by the event loop just before the callback. */
   expire() {
-    if (this.repeats) return this.refresh()
+    if (this.repeats) return this.#schedule()
     this.unschedule()
     timersById.delete(this.#id)
   }

@@ -2,9 +2,11 @@
 
 import EventEmitter from 'node:events'
 import { interpreter } from '#native'
+import { currentContext } from '../core/async-context.js'
 import { now } from '../core/clock.js'
 import { hasHost } from '../core/effects.js'
-import { failAttempt, nextTick } from '../core/microtasks.js'
+import { failAttempt, nextTick, reportError } from '../core/microtasks.js'
+import { isLeftOver } from '../core/owner.js'
 import { environment } from './environment.js'
 import { writeLog, writeOutput } from './output.js'
 import { placeholder } from './unavailable.js'
@@ -66,7 +68,6 @@ export const process = Object.assign(new EventEmitter(), {
   execArgv: [],
   execPath: 'jobq',
   exit,
-  exitCode: undefined,
   features: {},
   hrtime: Object.assign(hrtime, { bigint: nanoseconds }),
   memoryUsage: Object.assign(memoryUsage, { rss }),
@@ -85,6 +86,17 @@ export const process = Object.assign(new EventEmitter(), {
 for (const name of ['abort', 'chdir', 'cpuUsage', 'kill', 'loadEnvFile', 'resourceUsage']) {
   process[name] = placeholder(`process.${name}`)
 }
+
+let exitCode
+
+Object.defineProperty(process, 'exitCode', {
+  get: () => exitCode,
+  set(code) {
+    if (!isLeftOver(currentContext())) exitCode = code
+    else if (code) reportError(new Error(`process.exitCode was set to ${code}`))
+  },
+  enumerable: true,
+})
 
 defineOutput('stdout', 1)
 defineOutput('stderr', 2)

@@ -8,7 +8,7 @@ import { failedLate } from '#sdk/workflow/mistakes.js'
 import { currentContext, enterContext, runInContext } from '../core/async-context.js'
 import { hasCallbacks, hasUnfinishedWork, readArrivedResponses, runDueTimers, runEventLoop } from '../core/event-loop.js'
 import { runJobs, uncaught, watchJobs, watchLateErrors } from '../core/microtasks.js'
-import { endAttempt } from '../core/owner.js'
+import { endAttempt, runningAttempt, withAttempt } from '../core/owner.js'
 import { forgetVariablesOfAttempt } from '../node/environment.js'
 import { hasListeners, process } from '../node/process.js'
 import { createHost, ENDED, revoke } from './host.js'
@@ -32,10 +32,7 @@ export function handle(id, type, payload, number, maxAttempts) {
     const json = runHandler(payload)
     attempt.returned(json)
     finishWork()
-    if (reuse.isEnabled()) {
-      prepareNextAttempt()
-      enterContext(context)
-    }
+    if (reuse.isEnabled()) prepareNextAttempt(context)
     return json
   } catch (thrown) {
     return thrownAnswer(thrown)
@@ -83,19 +80,18 @@ function finishWork() {
 
 const hasExitHooks = () => hasListeners && process.listenerCount('beforeExit') + process.listenerCount('exit') > 0
 
-/** Ends the attempt in an instance that goes on. Its timers and connections remain. */
-function prepareNextAttempt() {
+/** Ends the attempt, but keeps its timers and connections. `context` is the one in which the attempt began. */
+function prepareNextAttempt(context) {
+  // Rejecting the wait would run code that a fresh instance never runs. Abandoning it could leak a lock.
+  if (invocation.workflow.hasPendingCall()) return reuse.retireForOpenWait()
   readArrivedResponses()
   throwIfUncaught()
 
-  endAttempt()
-  watchJobs(undefined)
-  revoke(host)
-  // As in a worker, the waits that have lost a race are rejected, so that their callers release what they hold.
   invocation.workflow.stop(new Error(ENDED))
-  runEventLoop(hasUnfinishedWork)
-  throwIfUncaught()
-
+  revoke(host)
+  watchJobs(undefined)
+  endAttempt()
+  enterContext(withAttempt(context, runningAttempt()))
   forgetVariablesOfAttempt()
   host = createHost()
   invocation = new Invocation(host, loop)
@@ -103,7 +99,7 @@ function prepareNextAttempt() {
 }
 
 watchLateErrors((error) => {
-  attempt.write('warn', `work that a finished job had left running has failed, which doesn't affect this job: ${describe(error)}`)
+  attempt.write('warn', `a timer or task from an earlier job failed (this job is unaffected): ${describe(error)}`)
   reuse.retireForLateError()
 })
 

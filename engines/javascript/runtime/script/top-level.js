@@ -2,8 +2,10 @@
 
 import { interpreter } from '#native'
 import { describe } from '#sdk/handler/describe.js'
+import { currentContext, enterContext } from '../core/async-context.js'
 import { checkpoint, runImmediates } from '../core/event-loop.js'
 import { hasMicrotasks, reportError, runJobs, uncaught, unhandledRejections } from '../core/microtasks.js'
+import { runningAttempt, withAttempt } from '../core/owner.js'
 import { useScript } from '../core/stack.js'
 import { immediates, timers } from '../core/timers.js'
 import { useVariablesOfLoad } from '../node/environment.js'
@@ -52,6 +54,8 @@ export function runTopLevel(callback) {
   if (previous === 'paused') {
     resume()
   } else {
+    // What top-level code leaves running belongs to the first attempt.
+    enterContext(withAttempt(currentContext(), runningAttempt()))
     const [namespace, evaluation] = start()
     evaluation.then(() => finish(namespace)).catch(reportError)
   }

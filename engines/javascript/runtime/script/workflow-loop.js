@@ -1,7 +1,7 @@
 // The event loop as a workflow sees it. sdk/js/src/workflow/loop.js describes the interface.
 
 import { currentContext, runInContext } from '../core/async-context.js'
-import { afterMicrotasks, hasUnfinishedWork } from '../core/event-loop.js'
+import { afterMicrotasks, hasOwnUnfinishedWork } from '../core/event-loop.js'
 import { watchers } from '../core/io.js'
 import { watchJobs } from '../core/microtasks.js'
 import { ownerOf, runAs, withoutOwner } from '../core/owner.js'
@@ -28,8 +28,8 @@ export const loop = {
     return timer && formatFrames(timer.sites)
   },
 
-  isBusy: () => hasUnfinishedWork() || watchers.values().some(awaitsAnswer),
+  isBusy: () => hasOwnUnfinishedWork() || watchers.values().some(awaitsAnswer),
 
-  /** The host discards the instance of a suspended job instead. */
+  /** The host discards the instance instead. */
   unwind() {},
 }

@@ -18,4 +18,9 @@ pub(super) mod functions {
     pub fn retire_for_late_error() {
         reuse::retire(Reason::LateError);
     }
+
+    #[rquickjs::function]
+    pub fn retire_for_open_wait() {
+        reuse::retire(Reason::OpenWait);
+    }
 }

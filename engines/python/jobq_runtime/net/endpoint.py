@@ -27,6 +27,12 @@ def os_error(code: int) -> OSError:
     return OSError(code, os.strerror(code))
 
 
+def has_unseen_event() -> bool:
+    """Whether an open TCP socket has failed or has unread data. The host no longer sees what the engine has read."""
+    connections = [endpoint.connection for endpoint in endpoints.values()]
+    return any(isinstance(connection, TcpConnection) and connection.is_readable() for connection in connections)
+
+
 class Endpoint:
     """Timeouts are in seconds; None blocks, and 0 raises BlockingIOError instead of waiting."""
 

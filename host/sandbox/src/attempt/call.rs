@@ -45,7 +45,7 @@ pub struct Call {
 }
 
 /// Lets an attempt share its instance, one after another, with the attempts that have the same plugin, job type, limits,
-/// grants and `Reuse`.
+/// grants and `Reuse`. Only a job's first attempt takes an instance that has been used.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reuse {
     /// The digest of the handler's version. Two versions of a deployment have the same plugin if their code is the same.

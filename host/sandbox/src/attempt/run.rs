@@ -59,6 +59,9 @@ const LARGE_MEMORY: usize = 256 << 20;
 const UNFINISHED_WORK: &str = "the handler has returned, but work that it had started was still running at the time \
                                limit, and was stopped; await whatever the job needs";
 
+const WARM_HINT: &str = "\nhint: the instance was reused, so it also held, and had to collect, what earlier jobs had left; \
+                         a retry gets a fresh one";
+
 /// A store in which an attempt is about to start.
 struct Prepared {
     store: Store<Host>,
@@ -89,7 +92,9 @@ impl Sandbox {
             return AttemptReport::not_started(GuestOutcome::Stopped);
         };
         let key = Key::of(plugin, &call, limits, grants);
-        let (slot, idle) = self.instances.occupy(key.as_ref());
+        // The job may have failed because of what earlier jobs had left in its instance, so a retry gets a fresh one.
+        let wanted = if call.attempt > 1 { None } else { key.as_ref() };
+        let (slot, idle) = self.instances.occupy(wanted);
         let _ticking = self.ticker.wake();
 
         let start = Instant::now();
@@ -101,6 +106,11 @@ impl Sandbox {
         };
         let mut report = self.call(plugin, &mut store, call, grants, stdout, start).await;
         report.warm = usage.is_some();
+        if report.warm
+            && let GuestOutcome::OutOfMemory(error) | GuestOutcome::OutOfFuel(error) = &mut report.outcome
+        {
+            error.push_str(WARM_HINT);
+        }
 
         let Some(key) = key else {
             discard(store).await;

@@ -31,9 +31,11 @@ impl reuse::Host for Host {
 
     fn retire(&mut self, reason: reuse::Reason) {
         self.attempt.retirement = Some(match reason {
+            reuse::Reason::Connection => Discard::Connection,
             reuse::Reason::ExitHook => Discard::ExitHook,
             reuse::Reason::LateError => Discard::LateError,
             reuse::Reason::OpenFile => Discard::OpenFile,
+            reuse::Reason::OpenWait => Discard::OpenWait,
         });
     }
 }

@@ -9,13 +9,15 @@ pub enum Discard {
     OpenRequest,
     /// Its attempt left a file open.
     OpenFile,
+    /// Its attempt left code waiting for a step or a wait that has lost a race.
+    OpenWait,
     /// Its attempt left something in `/tmp`.
     TmpFile,
     /// The script's exit hooks have run.
     ExitHook,
     /// Work that an earlier attempt had left running has failed.
     LateError,
-    /// One of its TCP connections has closed, has bytes in transit, or is still being made.
+    /// One of its TCP connections has closed, has bytes in transit, or is still being made, or it has too many.
     Connection,
     /// It has too little room left below its memory limit.
     Memory,
@@ -33,10 +35,11 @@ pub enum Discard {
 
 impl Discard {
     /// Every reason.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::NotCompleted,
         Self::OpenRequest,
         Self::OpenFile,
+        Self::OpenWait,
         Self::TmpFile,
         Self::ExitHook,
         Self::LateError,
@@ -55,6 +58,7 @@ impl Discard {
             Self::NotCompleted => "not_completed",
             Self::OpenRequest => "open_request",
             Self::OpenFile => "open_file",
+            Self::OpenWait => "open_wait",
             Self::TmpFile => "tmp_file",
             Self::ExitHook => "exit_hook",
             Self::LateError => "late_error",

@@ -91,6 +91,9 @@ impl Instance {
         if !tokio::time::timeout(TMP_LISTING, host.files.is_tmp_empty()).await.unwrap_or(false) {
             return Err(Discard::TmpFile);
         }
+        if !host.sockets.has_room() {
+            return Err(Discard::Connection);
+        }
         self.usage.add_attempt(host.memory.used(), host.attempt.limits.memory, Instant::now())?;
 
         host.release_services();

@@ -155,6 +155,11 @@ export class Workflow {
     this.#unwind(this.#handler, error)
   }
 
+  /** Whether the handler has called a step or a wait that hasn't settled. */
+  hasPendingCall() {
+    return this.#handler.pending.size > 0
+  }
+
   /** Returns the outermost finished step that has started the running code. A replay would skip that code. */
   currentFinishedStep() {
     let name

@@ -1,15 +1,17 @@
 // One TCP connection over wasi:sockets. A `net.Socket` owns it, until a `tls.TLSSocket` takes it over.
 
 import { io, sockets } from '#native'
-import { currentContext, runInContext } from '../../core/async-context.js'
+import { currentContext, enterContext, runInContext } from '../../core/async-context.js'
 import { Watcher } from '../../core/io.js'
 import { throwIfFailed } from '../../core/microtasks.js'
-import { attemptOf, continueFor, currentOwner, ownerOf } from '../../core/owner.js'
+import { attemptOf, currentOwner, ownerOf, runningAttempt, withAttempt } from '../../core/owner.js'
 import { socketError } from './errors.js'
 
 const CHUNK = 64 << 10
 
 const NOTHING = new Uint8Array()
+
+const currentAttempts = () => ({ writer: attemptOf(currentContext()), running: runningAttempt() })
 
 export class Connection {
   /** Whether anything may be waiting for data from the peer. The attempt always waits for connecting and for writes. */
@@ -21,10 +23,10 @@ export class Connection {
   #output
   #reading
   #writing
-  /** The context of the last user. What a callback of the connection writes continues that user's exchange. */
+  /** The context of the code that last used the connection. Writes from the connection's callbacks count as its own. */
   #user = currentContext()
-  /** The attempt that has written last. The answer belongs to it, whichever attempt has opened the connection. */
-  #attempt = attemptOf(currentContext())
+  /** The attempt whose code has written last, and the one that was running then. */
+  #lastWrite = currentAttempts()
   #isAnswered = true
 
   constructor(address, port) {
@@ -59,7 +61,7 @@ export class Connection {
   read(callback) {
     this.stopReading()
     const onReady = () => {
-      continueFor(this.#attempt)
+      enterContext(withAttempt(currentContext(), this.#receiver()))
       let bytes
       try {
         bytes = io.read(this.#input, CHUNK)
@@ -75,6 +77,12 @@ export class Connection {
     this.#reading.isHandlerWaiting = () => ownerOf(this.#user) === 'handler' && !this.#isAnswered
   }
 
+  /** What arrives belongs to the running attempt, unless it answers what left-over code has just written. */
+  #receiver() {
+    const { writer, running } = this.#lastWrite
+    return running === runningAttempt() ? writer : runningAttempt()
+  }
+
   stopReading() {
     this.#reading?.cancel()
   }
@@ -83,7 +91,7 @@ export class Connection {
   write(bytes, callback) {
     throwIfFailed()
     if (currentOwner() !== undefined) this.#user = currentContext()
-    this.#attempt = attemptOf(currentContext())
+    this.#lastWrite = currentAttempts()
     this.#isAnswered = false
     let rest = bytes
     try {

@@ -65,6 +65,11 @@ impl SocketGate {
         self.shared.warnings.store(Arc::new(Warnings::new(output)));
     }
 
+    /// Returns whether at most half of `MAX_OPEN` connections are open, so that the next attempt can open the rest.
+    pub(crate) fn has_room(&self) -> bool {
+        self.open.count() <= MAX_OPEN / 2
+    }
+
     /// Logs the connections that are still open. Call it when the attempt has timed out, because they may be the
     /// reason.
     pub(crate) fn log_open_connections(&self) {
