@@ -96,7 +96,7 @@ def imported_names(node: ast.AST, path: str) -> Iterator[Name]:
 
 
 def quoted_names(node: ast.AST, package: Name) -> Iterator[Name]:
-    """A library may import a string such as "jobs.invoice.handle" or "jobs.invoice:handle", unlike a type's name."""
+    """Yields the name in a string that a library may import, such as "jobs.invoice:handle", if it is in `package`."""
     if isinstance(node, ast.Constant) and isinstance(node.value, str):
         name = tuple(re.split(r"[.:/]", node.value))
         if name[: len(package)] == package:

@@ -10,7 +10,7 @@ use crate::api::deployments::CodeLanguage;
 
 /// Where the code of a new version comes from.
 pub(crate) enum DraftCode {
-    /// That of the newest version is kept. It must be in this language.
+    /// Keeps the newest version's code, which must be in this language.
     Keep(CodeLanguage),
     /// `extension` is the one that the code would have as a file.
     Given { extension: String, bytes: Arc<[u8]> },

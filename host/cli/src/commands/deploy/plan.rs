@@ -79,8 +79,8 @@ pub(super) async fn deployed_digests(remote: &Remote) -> anyhow::Result<Digests>
     Ok(deployed.into_iter().map(|Version { r#type, digest, .. }| (r#type, digest)).collect())
 }
 
-/// Completes each request from what is deployed. It gets the code only if that has changed, because a bundle can have
-/// tens of megabytes. Without a jobq.toml it gets the deployed settings, because none would reset them to the ceiling.
+/// Completes each request. A request includes the code only if that has changed, because a bundle can have tens of
+/// megabytes. Without a jobq.toml, it repeats the deployed settings, because omitting them would reset them.
 pub(super) async fn complete_requests(
     project: &mut Project,
     deployed: &Digests,
