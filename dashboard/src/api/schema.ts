@@ -1119,7 +1119,7 @@ export interface components {
             settings?: {
                 [key: string]: unknown;
             } | null;
-            /** @description The script. Give either this or `source_base64`. */
+            /** @description The script. Give either this or `source_base64`, or neither to keep the deployed code. */
             source?: string | null;
             /** @description The file in standard Base64, for code that isn't text. */
             source_base64?: string | null;
