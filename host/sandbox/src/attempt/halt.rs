@@ -1,7 +1,10 @@
 //! Why the host has decided to end a running guest.
 
+use std::time::Instant;
+
 use thiserror::Error;
 
+use crate::attempt_handle::AttemptHandle;
 use crate::limits::memory::HostMemoryExceeded;
 
 /// An error that ends an attempt from outside the guest: its time ran out, or its `AttemptHandle` was told to stop it.
@@ -39,5 +42,20 @@ impl Halt {
             Err(error) if error.is::<Interrupt>() || error.is::<HostMemoryExceeded>() => error,
             _ => self.error(),
         }
+    }
+}
+
+/// Runs `work` until it ends, the deadline passes or the attempt is stopped. Pass a large future pinned, so that it
+/// isn't copied into this one.
+pub(super) async fn until<T>(
+    deadline: Instant,
+    handle: &AttemptHandle,
+    work: impl Future<Output = T>,
+) -> Result<T, Interrupt> {
+    tokio::select! {
+        biased;
+        done = work => Ok(done),
+        () = handle.wait_for_stop() => Err(Interrupt::Stopped),
+        () = handle.wait_for_timeout(deadline) => Err(Interrupt::Deadline),
     }
 }

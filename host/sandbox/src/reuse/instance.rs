@@ -57,7 +57,7 @@ impl PartialEq for Key {
 
 /// An instance of a script's engine, with its globals and connections.
 pub(crate) struct Instance {
-    pub(super) key: Key,
+    pub(crate) key: Key,
     pub(crate) store: Store<Host>,
     pub(crate) usage: Usage,
 }
@@ -72,10 +72,6 @@ pub(crate) struct Usage {
 }
 
 impl Instance {
-    pub(crate) fn new(key: Key, store: Store<Host>, usage: Usage) -> Self {
-        Self { key, store, usage }
-    }
-
     /// Prepares the instance to be idle after an attempt that has completed. Fails if it can't serve another.
     pub(crate) async fn finish_attempt(&mut self) -> Result<(), Discard> {
         let host = self.store.data_mut();
