@@ -38,6 +38,9 @@ fn an_idle_instance_is_discarded_when_its_connection_closes() {
     // No job is needed for that.
     echo.close_all();
     served.await_discards("connection", 2);
+
+    let goodbye = || served.act_with("say_goodbye", json!({ "port": echo.port })).number();
+    assert_eq!([goodbye(), goodbye()], [1, 2], "a connection that the handler has ended doesn't count");
 }
 
 #[test]

@@ -129,6 +129,9 @@ const actions = {
     console.log('listening')
     await once(socket, 'data')
   },
+  async say_goodbye({ port }) {
+    await once(connect(port, '127.0.0.1').end('bye'), 'finish')
+  },
   async connect({ port, count }) {
     for (let opened = 0; opened < count; opened++) {
       kept.push(connect(port, '127.0.0.1'))

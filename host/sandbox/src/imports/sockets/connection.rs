@@ -98,10 +98,15 @@ impl Connection {
         self.transport.peer_certificate()
     }
 
-    /// Whether both directions are open, and have no bytes in transit.
+    /// Whether both directions are open and have no bytes in transit, or the guest has finished sending. A client that
+    /// has said goodbye often doesn't wait for the peer to close.
     pub(super) fn is_idle(&mut self) -> bool {
         let has_news = self.poll_received(&mut no_wait()).is_ready();
-        !has_news && self.unsent.is_empty() && matches!(self.sending, Direction::Open)
+        match self.sending {
+            Direction::Open => !has_news && self.unsent.is_empty(),
+            Direction::Closed => true,
+            Direction::Closing | Direction::Failed(_) => false,
+        }
     }
 
     /// Whether this connection has these two ends. The socket is asked each time, because the system may give the ends

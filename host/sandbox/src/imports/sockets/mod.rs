@@ -32,7 +32,7 @@ pub(crate) struct Sockets<'a> {
 }
 
 impl Sockets<'_> {
-    /// Returns whether every connection is open and idle, and none is being made.
+    /// Returns whether every connection is idle, and none is being made.
     pub(crate) fn are_idle(&mut self) -> bool {
         !self.inner.table.iter_mut().any(|resource| socket::is_busy(resource) || lookup::is_running(resource))
     }

@@ -110,7 +110,7 @@ pub(in crate::imports) fn connection_of(resource: &dyn Any) -> Option<&Arc<Mutex
     }
 }
 
-/// Returns whether an entry of the resource table is a socket that is connecting, has bytes in transit, or has closed.
+/// Returns whether an entry of the resource table is a socket that is connecting, or whose connection isn't idle.
 pub(super) fn is_busy(resource: &dyn Any) -> bool {
     let Some(socket) = resource.downcast_ref::<Socket>() else { return false };
     match &socket.state {
