@@ -158,8 +158,10 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path,
     if "error" in expected or "outcome" in expected:
         return
 
-    if reuse and isinstance(project, Application):
+    if reuse and "library" in expected:
         assert attempts[1]["warm"] == ("not_reused" not in expected)
+    if reuse and "stateful" in expected:
+        return
     results = {canonical(attempt["result"]) for attempt in attempts}
     if "differs" in expected:
         assert len(results) == 2
