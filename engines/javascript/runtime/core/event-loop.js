@@ -63,7 +63,7 @@ export function runDueTimers() {
 
 /** Reads what has arrived of the responses that nothing awaits, without waiting. That ends most such requests. */
 export function readArrivedResponses() {
-  while (uncaught === undefined) {
+  while (watchers.size > 0 && uncaught === undefined) {
     const transfers = [...watchers].filter((watcher) => watcher.isTransfer)
     const ready = waitForIo(transfers, 0)
     if (ready.length === 0) return

@@ -11,7 +11,7 @@ import { runJobs, uncaught, watchJobs, watchLateErrors } from '../core/microtask
 import { endAttempt, runningAttempt, withAttempt } from '../core/owner.js'
 import { forgetVariablesOfAttempt } from '../node/environment.js'
 import { hasListeners, process } from '../node/process.js'
-import { createHost, ENDED, revoke } from './host.js'
+import { createHost, endedError, revoke } from './host.js'
 import { handler, runTopLevel } from './top-level.js'
 import { loop } from './workflow-loop.js'
 
@@ -87,7 +87,7 @@ function prepareNextAttempt(context) {
   readArrivedResponses()
   throwIfUncaught()
 
-  invocation.workflow.stop(new Error(ENDED))
+  invocation.workflow.stop(endedError)
   revoke(host)
   watchJobs(undefined)
   endAttempt()

@@ -4,35 +4,41 @@ import { attempt, workflow } from '#native'
 import { milliseconds } from '#sdk/values/duration.js'
 import { process } from '../node/process.js'
 
-export const ENDED = 'this `ctx` belongs to a job that has ended; use the one that `handle` was called with'
+const ENDED = 'this `ctx` belongs to a job that has ended; use the one that `handle` was called with'
 
-/** Makes a property throw when it is read. */
-const REVOKED = {
+/** What the steps and waits of an ended attempt are rejected with. It is shared, because a stack trace is slow to make. */
+export const endedError = Object.assign(new Error(ENDED), { stack: `Error: ${ENDED}` })
+
+/** The prototype of the running attempt's host. */
+const live = {
+  ...workflow,
+  details,
+  /** The host stops the instance instead of aborting this. */
+  signal() {
+    this.controller ??= new AbortController()
+    return this.controller.signal
+  },
+  remainingMs: attempt.remainingMs,
+  isCancelled: attempt.isCancelled,
+  log: attempt.write,
+  progress: attempt.progress,
+  enqueue,
+}
+
+/** The prototype of every other host. */
+const revoked = new Proxy(live, {
   get() {
     throw new Error(ENDED)
   },
-}
+})
 
-/** Returns the host of one attempt. Its `job` is set when the attempt starts. */
-export function createHost() {
-  // The host stops the instance instead of aborting this.
-  let signal
-  return {
-    ...workflow,
-    job: undefined,
-    details,
-    signal: () => (signal ??= new AbortController().signal),
-    remainingMs: attempt.remainingMs,
-    isCancelled: attempt.isCancelled,
-    log: attempt.write,
-    progress: attempt.progress,
-    enqueue,
-  }
-}
+/** Returns the host of one attempt. Set its `job` when the attempt starts. */
+export const createHost = () => Object.create(live)
 
 /** Makes every use of `host` throw, because its calls would now reach another attempt. */
 export function revoke(host) {
-  for (const name of Object.keys(host)) Object.defineProperty(host, name, REVOKED)
+  delete host.job
+  Object.setPrototypeOf(host, revoked)
 }
 
 function details() {
