@@ -87,6 +87,16 @@ PYTHON_CLIENT = replace(PYTHON_WORKER, name="jobq, Python client", callers=1)
 
 # A machine's speed drifts, so the two rows of a ratio should be close together.
 WORKLOADS = {
+    "reused": Workload(
+        [JAVASCRIPT, REUSED_JAVASCRIPT, BULLMQ, PYTHON, REUSED_PYTHON, HUEY],
+        ratios=[
+            (REUSED_JAVASCRIPT, JAVASCRIPT),
+            (REUSED_JAVASCRIPT, BULLMQ),
+            (REUSED_PYTHON, PYTHON),
+            (REUSED_PYTHON, HUEY),
+        ],
+        rounds=5,
+    ),
     "enqueue": Workload(
         [NODE_CLIENT, SEQUENTIAL_BULLMQ, HUEY, PYTHON_CLIENT, CELERY],
         ratios=[(NODE_CLIENT, SEQUENTIAL_BULLMQ), (PYTHON_CLIENT, HUEY), (PYTHON_CLIENT, CELERY)],
@@ -94,15 +104,12 @@ WORKLOADS = {
         enqueues_only=2000,
     ),
     "single": Workload(
-        [NOOP, SEQUENTIAL_NOOP, GO, NODE_WORKER, JAVASCRIPT, REUSED_JAVASCRIPT, BULLMQ]
-        + [SEQUENTIAL_BULLMQ, SEQUENTIAL_JAVASCRIPT, PLAINJOB]
-        + [PYTHON_WORKER, PYTHON, REUSED_PYTHON, HUEY, DIRECT_PYTHON, SEQUENTIAL_PYTHON, CELERY]
+        [NOOP, SEQUENTIAL_NOOP, GO, NODE_WORKER, JAVASCRIPT, BULLMQ, SEQUENTIAL_BULLMQ, SEQUENTIAL_JAVASCRIPT, PLAINJOB]
+        + [PYTHON_WORKER, PYTHON, HUEY, DIRECT_PYTHON, SEQUENTIAL_PYTHON, CELERY]
         + [NOOP_POSTGRES, GRAPHILE, PG_BOSS, PGMQ, PROCRASTINATE],
         ratios=[
-            (REUSED_JAVASCRIPT, BULLMQ),
             (JAVASCRIPT, BULLMQ),
             (SEQUENTIAL_JAVASCRIPT, SEQUENTIAL_BULLMQ),
-            (REUSED_PYTHON, HUEY),
             (PYTHON, HUEY),
             (SEQUENTIAL_PYTHON, HUEY),
             (DIRECT_PYTHON, HUEY),

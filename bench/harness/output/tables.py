@@ -40,6 +40,10 @@ def libraries(figures: dict) -> str:
     return _table(columns, figures["libraries"])
 
 
+def reused(figures: dict) -> str:
+    return _comparison(figures, "reused")
+
+
 def enqueue(figures: dict) -> str:
     return _comparison(figures, "enqueue")
 
