@@ -153,6 +153,6 @@ fn a_script_that_needs_webassembly_is_told_the_remedy() {
     project.script("in_attempt.js", &returning(compile));
     for file in ["plugins/on_load.js", "plugins/in_attempt.js"] {
         let output = project.jobq(&["plugin", "run", file]);
-        assert!(output.code != 0 && output.stderr.contains("replace the package that needs it"), "{output:?}");
+        assert!(output.code != 0 && output.stderr.contains("replace the code that needs it"), "{output:?}");
     }
 }

@@ -120,7 +120,7 @@ impl Sandbox {
         let Attempt { output, limits, deadline, .. } = &attempt;
         let job_type = attempt.follow_ups.job_type();
         let stdio = CurrentOutput::new(Arc::clone(output));
-        wasi::add_stdio(&mut wasi, &stdio);
+        stdio.add_to(&mut wasi);
 
         let mut files = FileGate::new(Arc::clone(&self.files));
         let mut stdout = None;

@@ -11,7 +11,6 @@ use wasmtime_wasi::{WasiCtxBuilder, WasiCtxView, WasiView};
 use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
 
 use super::halt::Halt;
-use super::wasi;
 use crate::bindings::exports::jobq::handler::handler;
 use crate::engine::ticker::Ticks;
 use crate::grants::secrets::Secrets;
@@ -129,7 +128,7 @@ impl Host {
     /// environment variables.
     pub(super) fn start_attempt(&mut self, attempt: Attempt, mut wasi: WasiCtxBuilder) {
         self.stdio.set(Arc::clone(&attempt.output));
-        wasi::add_stdio(&mut wasi, &self.stdio);
+        self.stdio.add_to(&mut wasi);
         std::mem::swap(self.wasi.ctx().ctx.cli(), wasi.build().cli());
 
         self.sockets.start_attempt(Arc::clone(&attempt.output));

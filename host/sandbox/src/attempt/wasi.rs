@@ -7,13 +7,11 @@ use wasmtime_wasi::p2::pipe::MemoryInputPipe;
 
 use super::call::{Call, Kind};
 use super::outcome::GuestOutcome;
-use crate::attempt_handle::Source;
 use crate::command::Invocation;
 use crate::command::path::Destination;
 use crate::grants::Grants;
 use crate::imports::files::zones::ZONEINFO;
 use crate::output::denials::table_of;
-use crate::output::sink::{CurrentOutput, Sink};
 
 /// The most bytes of payload that are read on the attempt's own thread to expand a command.
 const MAX_INLINE_EXPANSION: usize = 64 << 10;
@@ -55,12 +53,6 @@ pub(crate) fn builder(kind: Kind, call: &Call, grants: &Grants) -> WasiCtxBuilde
         }
     }
     wasi
-}
-
-/// Sends the guest's stdout and stderr to `output`.
-pub(super) fn add_stdio(wasi: &mut WasiCtxBuilder, output: &CurrentOutput) {
-    wasi.stdout(Sink { output: output.clone(), source: Source::Stdout });
-    wasi.stderr(Sink { output: output.clone(), source: Source::Stderr });
 }
 
 /// Gives a program its arguments and stdin, taking the payload out of `call`. Returns its `stdout` file, if any.

@@ -9,6 +9,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::io::AsyncWrite;
+use wasmtime_wasi::WasiCtxBuilder;
 use wasmtime_wasi::cli::{IsTerminal, StdoutStream};
 use wasmtime_wasi::p2::{OutputStream, Pollable, StreamResult};
 
@@ -31,6 +32,12 @@ impl CurrentOutput {
         *self.0.lock() = output;
     }
 
+    /// Makes this the guest's stdout and stderr.
+    pub(crate) fn add_to(&self, wasi: &mut WasiCtxBuilder) {
+        wasi.stdout(Sink { output: self.clone(), source: Source::Stdout });
+        wasi.stderr(Sink { output: self.clone(), source: Source::Stderr });
+    }
+
     fn write(&self, source: Source, bytes: &[u8]) {
         self.0.lock().write(source, bytes);
     }
@@ -38,9 +45,9 @@ impl CurrentOutput {
 
 /// A guest's stdout or stderr, which forwards everything to the attempt's [`Output`].
 #[derive(Clone)]
-pub(crate) struct Sink {
-    pub(crate) output: CurrentOutput,
-    pub(crate) source: Source,
+struct Sink {
+    output: CurrentOutput,
+    source: Source,
 }
 
 impl IsTerminal for Sink {
