@@ -9,6 +9,7 @@
 mod connect;
 mod connection;
 mod gate;
+mod idle;
 mod keep_alive;
 mod lookup;
 mod policy;
@@ -29,13 +30,6 @@ pub(super) use self::socket::connection_of;
 pub(crate) struct Sockets<'a> {
     pub(crate) inner: WasiSocketsCtxView<'a>,
     pub(crate) gate: &'a mut SocketGate,
-}
-
-impl Sockets<'_> {
-    /// Returns whether every connection is idle, and none is being made.
-    pub(crate) fn are_idle(&mut self) -> bool {
-        !self.inner.table.iter_mut().any(|resource| socket::is_busy(resource) || lookup::is_running(resource))
-    }
 }
 
 /// Gives the linker access to [`Sockets`].
