@@ -60,9 +60,25 @@ def end_attempt() -> None:
     global running
     if running == 0:
         gc.callbacks.append(note_collection)
+        catch_late_exits()
     running += 1
 
 
 def note_collection(phase: str, _: dict[str, int]) -> None:
     global is_collecting
     is_collecting = phase == "start"
+
+
+def catch_late_exits() -> None:
+    """asyncio reports every other exception, but lets these two stop the loop, which would fail the running job."""
+    run = asyncio.Handle._run
+
+    def run_and_catch(handle: asyncio.Handle) -> None:
+        try:
+            run(handle)
+        except (KeyboardInterrupt, SystemExit) as error:
+            if not is_left_over(handle):
+                raise
+            report(error)
+
+    asyncio.Handle._run = run_and_catch

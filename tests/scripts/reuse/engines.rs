@@ -92,7 +92,12 @@ fn an_earlier_job_never_fails_a_later_one(served: &Served) {
         job.warm_value();
         assert!(job.log.iter().any(|line| line.contains(LATE_ERROR) && line.contains("boom")), "{action}: {job:?}");
     }
-    served.await_discards("late_error", 3);
+    served.act("leave_exit").fresh_value();
+    served.act("await_timer").warm_value();
+    served.await_discards("late_error", 4);
+
+    served.act("nothing").fresh_value();
+    served.act("exit_in_own_task").assert_warm_failure("failed", "exit");
 
     served.act("nothing").fresh_value();
     served.act("fail_in_own_timer").assert_warm_failure("failed", "boom");

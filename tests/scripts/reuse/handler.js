@@ -92,6 +92,11 @@ const actions = {
   leave_failing_timer: () => whenArmed(fail),
   leave_failing_task: () => whenArmed(async () => fail()),
   leave_failing_callback: () => whenArmed(() => queueMicrotask(fail)),
+  leave_exit: () => whenArmed(() => process.exit(1)),
+  async exit_in_own_task() {
+    actions.leave_exit()
+    await actions.await_timer()
+  },
   leave_exit_code: () => whenArmed(() => (process.exitCode = 'boom')),
   leave_request: ({ port }) => whenArmed(() => fetch(`http://127.0.0.1:${port}`)),
   async debounce({ fails }) {

@@ -10,6 +10,7 @@ import logging
 import os
 import select
 import socket
+import sys
 import urllib.request
 import weakref
 
@@ -127,6 +128,15 @@ def leave_failing_task(ctx):
 def leave_failing_callback(ctx):
     loop = asyncio.get_running_loop()
     kept.append(asyncio.create_task(when_armed(lambda: loop.call_soon(fail))))
+
+
+def leave_exit(ctx):
+    kept.append(asyncio.create_task(when_armed(lambda: sys.exit("boom"))))
+
+
+def exit_in_own_task(ctx):
+    leave_exit(ctx)
+    return await_timer(ctx)
 
 
 async def await_timer(ctx):
