@@ -150,7 +150,7 @@ impl Sandbox {
             output.log("warn", UNFINISHED_WORK.to_owned());
             result = Ok(GuestReturn::Handler(Ok(returned)));
             // The job completes, but an instance that was interrupted can't be called again.
-            attempt.retirement = Some(Discard::OpenRequest);
+            attempt.retirement = Some(Discard::NotCompleted);
         }
 
         let duration = start.elapsed();

@@ -3,7 +3,8 @@
 /// Why an instance that could have been reused was dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Discard {
-    /// Its attempt didn't complete. That includes a snooze and a suspension.
+    /// Its attempt didn't complete, or was interrupted after the handler had returned. That includes a snooze and a
+    /// suspension.
     NotCompleted,
     /// Its attempt left an HTTP request open, or its response unread.
     OpenRequest,
