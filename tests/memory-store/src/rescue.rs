@@ -124,7 +124,7 @@ impl Table {
             row.end_attempt_without_receipt(Outcome::Lost, Some(error.clone()), now);
             row.job.attempts = row.job.attempts.saturating_add(1);
             let job = &row.job;
-            let tries = Tries { attempt: job.attempts, max_attempts: job.max_attempts, earlier: &earlier };
+            let tries = Tries { attempt: job.attempts, max_attempts: job.max_attempts, earlier: &earlier, warm: false };
             let next = row.rules.of_type.retry.after_failure(Outcome::Lost, tries, None, chance);
             row.job.started_at = row.job.started_at.or(Some(now));
             row.fail(error, next, now);

@@ -51,7 +51,7 @@ fn a_warm_attempt_is_stopped_at_its_limits_of_time_and_memory() {
 
 #[test]
 fn a_job_that_earlier_ones_have_left_too_little_memory_completes_in_its_retry() {
-    let served = javascript("memory = '64MiB'\nbackoff = { base = '1h' }");
+    let served = javascript("memory = '64MiB'\nbackoff = { base = '1h' }\ndead_on = ['out_of_memory']");
     let leave_less_room = || served.act_with("leak", json!({ "mebibytes": 16 })).number();
     leave_less_room();
     let id = served.project.enqueue("a", r#"{"action": "leak", "mebibytes": 32}"#, &["--max-attempts", "2"]);
@@ -61,6 +61,17 @@ fn a_job_that_earlier_ones_have_left_too_little_memory_completes_in_its_retry() 
     leave_less_room();
     assert_eq!(served.project.jobq(&["retry", &id]).code, 0);
     assert_eq!(served.project.await_status(&id, "completed")["attempts_log"][1]["warm"], false);
+}
+
+#[test]
+fn dead_on_applies_once_a_fresh_instance_has_run_out_of_fuel_too() {
+    let served = javascript("fuel = 50_000_000\nbackoff = { base = '1ms' }\ndead_on = ['out_of_fuel']");
+    served.act("nothing").fresh_value();
+    let id = served.project.enqueue("a", r#"{"action": "spin"}"#, &["--max-attempts", "5"]);
+    let job = served.project.await_status(&id, "dead");
+    let attempts = job["attempts_log"].as_array().unwrap();
+    let warm: Vec<_> = attempts.iter().map(|attempt| attempt["warm"].clone()).collect();
+    assert_eq!(warm, [true, false]);
 }
 
 #[test]

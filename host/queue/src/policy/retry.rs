@@ -55,7 +55,8 @@ pub struct RetryPolicy {
     pub max_attempts: u32,
     /// Delay between attempts.
     pub backoff: Backoff,
-    /// Outcomes that make a job dead immediately.
+    /// Outcomes that make a job dead immediately. It doesn't apply when a [warm](Tries::warm) attempt runs out of
+    /// memory or fuel.
     pub dead_on: BTreeSet<Outcome>,
     /// Overrides for specific outcomes.
     pub by_outcome: BTreeMap<Outcome, OutcomePolicy>,
@@ -91,6 +92,8 @@ pub struct Tries<'a> {
     pub max_attempts: Option<u32>,
     /// How earlier attempts ended. Matters only to a policy with [`RetryPolicy::by_outcome`].
     pub earlier: &'a [Outcome],
+    /// Whether the attempt is known to have run in an instance that another job had used.
+    pub warm: bool,
 }
 
 impl Tries<'_> {
@@ -147,7 +150,10 @@ impl RetryPolicy {
         let count_with_outcome = tries.count_with_outcome(outcome);
         let is_at_job_limit = tries.attempt >= tries.max_attempts.unwrap_or(self.max_attempts);
         let is_at_outcome_limit = outcome_policy.max_attempts.is_some_and(|max| count_with_outcome >= max);
-        if is_at_job_limit || is_at_outcome_limit || self.dead_on.contains(&outcome) {
+        // What earlier jobs have left in an instance takes memory, and fuel to collect. A retry gets a fresh instance.
+        let may_fit_when_fresh = tries.warm && matches!(outcome, Outcome::OutOfMemory | Outcome::OutOfFuel);
+        let is_final = self.dead_on.contains(&outcome) && !may_fit_when_fresh;
+        if is_at_job_limit || is_at_outcome_limit || is_final {
             return Next::Dead;
         }
 
@@ -218,7 +224,7 @@ mod tests {
     use super::*;
 
     fn tries(attempt: u32, max: u32, earlier: &[Outcome]) -> Tries<'_> {
-        Tries { attempt, max_attempts: Some(max), earlier }
+        Tries { attempt, max_attempts: Some(max), earlier, warm: false }
     }
 
     #[test]

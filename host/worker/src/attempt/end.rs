@@ -107,7 +107,7 @@ mod tests {
     }
 
     fn tries(attempt: u32, max_attempts: Option<u32>) -> Tries<'static> {
-        Tries { attempt, max_attempts, earlier: &[] }
+        Tries { attempt, max_attempts, earlier: &[], warm: false }
     }
 
     proptest! {

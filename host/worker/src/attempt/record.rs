@@ -33,7 +33,7 @@ pub(crate) async fn conclude(
     let needs_earlier = has_failed && receipt.attempt > 1 && !type_options.policy.by_outcome.is_empty();
     let earlier = if needs_earlier { earlier_outcomes(pool, id).await } else { Vec::new() };
 
-    let tries = Tries { attempt: receipt.attempt, max_attempts, earlier: &earlier };
+    let tries = Tries { attempt: receipt.attempt, max_attempts, earlier: &earlier, warm: receipt.warm };
     decide(outcome, tries, type_options, fastrand::f64())
 }
 

@@ -27,7 +27,8 @@ impl FailedTry {
             StepRetry::Backoff => None,
         };
         let earlier = vec![Outcome::Failed; self.earlier_failures as usize];
-        let tries = Tries { attempt: self.earlier_failures + 1, max_attempts: self.limit, earlier: &earlier };
+        let tries =
+            Tries { attempt: self.earlier_failures + 1, max_attempts: self.limit, earlier: &earlier, warm: false };
         match type_options.policy.after_failure(Outcome::Failed, tries, asked, chance) {
             Next::Retry(delay) => NextTry::After(delay),
             Next::Dead => NextTry::Never,

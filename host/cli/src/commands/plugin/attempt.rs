@@ -189,7 +189,7 @@ impl Setup<'_> {
     /// Marks an attempt as lost, as if its process had been killed.
     fn lost(&self, attempt: Attempt, error: String) -> Attempt {
         let outcome = Outcome::Lost;
-        let tries = tries(attempt.attempt, attempt.max_attempts);
+        let tries = tries(attempt.attempt, attempt.max_attempts, attempt.warm);
         let next = self.type_options().policy.after_failure(outcome, tries, None, 0.5);
         let end = AttemptEnd::Fail(AttemptFailure { outcome, error: error.clone(), next });
         Attempt { outcome, error: Some(error), end, ..attempt }
@@ -208,7 +208,7 @@ impl Setup<'_> {
         let was_stopped = outcome == GuestOutcome::Stopped;
         let fatal = outcome.is_fatal();
         let delay = outcome.requested_delay();
-        let end = decide(outcome, tries(attempt, max_attempts), self.type_options(), 0.5);
+        let end = decide(outcome, tries(attempt, max_attempts, warm), self.type_options(), 0.5);
         Attempt {
             r#type: self.job_type.to_string(),
             attempt,
@@ -256,8 +256,8 @@ fn describe_wait(name: &str, condition: &WaitFor) -> String {
 
 /// Builds the retry policy's input for an attempt. The list of earlier outcomes is empty, because there is no queue
 /// that could have recorded them.
-const fn tries(attempt: u32, max_attempts: u32) -> Tries<'static> {
-    Tries { attempt, max_attempts: Some(max_attempts), earlier: &[] }
+const fn tries(attempt: u32, max_attempts: u32, warm: bool) -> Tries<'static> {
+    Tries { attempt, max_attempts: Some(max_attempts), earlier: &[], warm }
 }
 
 fn as_word<S: serde::Serializer>(outcome: &Outcome, serializer: S) -> Result<S::Ok, S::Error> {

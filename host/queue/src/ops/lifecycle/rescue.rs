@@ -252,7 +252,7 @@ async fn fail(tx: &dyn Tx, lost: &Lost, cause: LossCause) -> Result<Option<Statu
     let attempt = attempts.saturating_add(1);
     let error = cause.error(lost.worker.as_deref());
     let earlier = if policy.by_outcome.is_empty() { Vec::new() } else { attempts::outcomes(tx, job).await? };
-    let tries = Tries { attempt, max_attempts, earlier: &earlier };
+    let tries = Tries { attempt, max_attempts, earlier: &earlier, warm: false };
     let next = policy.after_failure(Outcome::Lost, tries, None, fastrand::f64());
 
     let failed = FailedAttempt {
