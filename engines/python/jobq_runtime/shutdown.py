@@ -42,6 +42,8 @@ def pause() -> None:
 def run() -> None:
     if own_hooks:
         reuse.retire(reuse.Reason.EXIT_HOOK)
+        # A hook that refers to an unclosed file would keep `finalize` from freeing it.
+        own_hooks.clear()
     atexit._run_exitfuncs()
     flush_output()
     close_log_handlers()

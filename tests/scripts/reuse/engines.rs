@@ -157,4 +157,7 @@ fn python_keeps_its_event_loop_and_connections_but_closes_its_files() {
     served.act("leave_archive_open").warm_value();
     assert_eq!(served.act("read_archive").fresh_value(), "text");
     served.await_discards("open_file", 1);
+
+    served.act("write_archive_at_exit").warm_value();
+    assert_eq!(served.act("read_archive").fresh_value(), "text at exit");
 }

@@ -187,6 +187,11 @@ def leave_archive_open(ctx):
     archive.write(b"text")
 
 
+def write_archive_at_exit(ctx):
+    leave_archive_open(ctx)
+    atexit.register(archive.write, b" at exit")
+
+
 def read_archive(ctx):
     with gzip.open("/data/out.gz", "rt") as file:
         return file.read()
