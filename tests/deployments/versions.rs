@@ -73,7 +73,7 @@ fn only_a_change_makes_a_version_and_a_dry_run_makes_none() {
 }
 
 #[test]
-fn a_deployment_without_code_keeps_the_deployed_code() {
+fn a_deployment_without_code_keeps_whatever_it_omits() {
     let served = start("");
     let settings = json!({ "language": "js", "settings": { "env": { "WORD": "new" } } });
     served.try_deploy("acme.a", &settings).refusal(400, "bad_request", &["`source`"]);
@@ -82,6 +82,8 @@ fn a_deployment_without_code_keeps_the_deployed_code() {
     let served = served.restart(KEY);
     served.try_deploy("acme.a", &json!({ "language": "wasm" })).refusal(400, "bad_request", &["`source`"]);
     assert_eq!(served.deploy("acme.a", &settings)["changes"], json!(["settings.env"]));
+    let secrets = json!({ "language": "js", "secrets": { "TOKEN": "a rotated token" } });
+    assert_eq!(served.deploy("acme.a", &secrets)["changes"], json!(["secrets.TOKEN"]));
     assert_eq!(served.restart(KEY).result("acme.a"), "new");
 }
 

@@ -1114,7 +1114,7 @@ export interface components {
             } | null;
             /**
              * @description The keys of `[jobs.NAME]`, such as `{"timeout": "5s"}`. They replace all previous settings, and an omitted key
-             *     has the value of the ceiling.
+             *     has the value of the ceiling. A request that omits both this field and the code keeps the deployed settings.
              */
             settings?: {
                 [key: string]: unknown;

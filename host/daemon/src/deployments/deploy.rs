@@ -28,7 +28,8 @@ const MAX_TRIES: usize = 10;
 /// A new version, as a request describes it.
 pub(crate) struct Draft {
     pub(crate) code: DraftCode,
-    pub(crate) settings: Map<String, Value>,
+    /// `None` keeps the newest version's settings.
+    pub(crate) settings: Option<Map<String, Value>>,
     pub(crate) secrets: DraftSecrets,
 }
 
@@ -137,7 +138,7 @@ impl Loader {
         let bytes = self.stored_code(&deployment).await?;
         Ok(Draft {
             code: DraftCode::Given { extension: deployment.spec.extension.clone(), bytes },
-            settings: settings_of(&deployment.spec),
+            settings: Some(settings_of(&deployment.spec)),
             secrets: DraftSecrets::Of(deployment.spec),
         })
     }
@@ -176,7 +177,8 @@ impl Loader {
         if !sealed_secrets.is_empty() && self.keys.problem(&*self.store, &settings).await?.is_some() {
             return Err(DeployError::WrongSecretKey);
         }
-        let spec = spec_of(draft, code, secrets.names(), sealed_secrets);
+        let type_settings = draft.settings.clone().or_else(|| before.map(settings_of)).unwrap_or_default();
+        let spec = spec_of(type_settings, code, secrets.names(), sealed_secrets);
 
         let mut resolved = Resolved::of(job_type, &spec, &settings)?;
         // An excess comes first, because a long `timeout` is also reported as a conflict with `max_timeout`.
@@ -299,8 +301,13 @@ fn check_can_start(plugin: &Plugin, options: &JobTypeOptions) -> Result<(), Depl
     Ok(())
 }
 
-fn spec_of(draft: &Draft, code: &Code<'_>, secret_names: Vec<String>, sealed_secrets: Vec<u8>) -> DeploymentSpec {
-    let mut settings = Value::Object(draft.settings.clone());
+fn spec_of(
+    settings: Map<String, Value>,
+    code: &Code<'_>,
+    secret_names: Vec<String>,
+    sealed_secrets: Vec<u8>,
+) -> DeploymentSpec {
+    let mut settings = Value::Object(settings);
     settings.sort_all_objects();
     let settings = settings.to_string();
 

@@ -208,6 +208,9 @@ fn parse(body: &[u8]) -> Result<Draft, Problem> {
         return Err(Problem::too_large(format!("`settings` has more than {MAX_SETTINGS} bytes")));
     }
     let settings = serde_json::from_str(settings).map_err(|error| invalid(format!("`settings`: {error}")))?;
+    // A request that only rotates a secret must not widen the type's grants to its ceiling.
+    let keeps_settings = fields.settings.is_none() && matches!(code, DraftCode::Keep(_));
+    let settings = if keeps_settings { None } else { Some(settings) };
     let secrets = fields.secrets.map_or(DraftSecrets::Keep, DraftSecrets::Given);
     Ok(Draft { code, settings, secrets })
 }
