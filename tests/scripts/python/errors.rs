@@ -6,7 +6,7 @@ use super::support::{handler, project, returning};
 fn a_timeout_tells_computing_from_waiting() {
     let project = project("timeout = \"1s\"");
     let computing = project.python(&handler("    while True: pass")).error("timed_out");
-    assert!(computing.ends_with("at handle (a.py:2)"), "{computing}");
+    assert!(computing.contains("at handle (a.py:2)\n    (sampled "), "{computing}");
     let source = handler("    for _ in range(100_000): pass\n    import time; time.sleep(3600)");
     let waiting = project.python(&source).error("timed_out");
     assert!(waiting.ends_with("while waiting in a host call"), "{waiting}");

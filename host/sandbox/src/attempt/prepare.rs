@@ -72,7 +72,7 @@ impl Sandbox {
             follow_ups: FollowUpGate::new(call.job_type.clone(), grants, services.follow_ups),
             steps: StepGate::new(services.steps, grants.secrets.clone()),
             returned: None,
-            script_frames: String::new(),
+            sample: None,
             times: Times { enqueued_at: call.enqueued_at, scheduled_at: call.scheduled_at, started_at },
             limits: limits.clone(),
             deadline,

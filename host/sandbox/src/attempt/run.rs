@@ -156,7 +156,7 @@ impl Sandbox {
         let duration = start.elapsed();
         let frames = match (&result, plugin.language()) {
             (Ok(_), _) => String::new(),
-            (Err(error), Some(language)) => trace::script_frames(error, language, &attempt.script_frames),
+            (Err(error), Some(language)) => trace::script_frames(error, language, attempt.sample.as_ref()),
             (Err(error), None) => trace::frames(error, plugin.debug_info(), output.handle()).await,
         };
         let handles = self.max_handles(&attempt.limits);

@@ -11,6 +11,7 @@ use wasmtime_wasi::{WasiCtxBuilder, WasiCtxView, WasiView};
 use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
 
 use super::halt::Halt;
+use super::trace::Sample;
 use crate::bindings::exports::jobq::handler::handler;
 use crate::engine::ticker::Ticks;
 use crate::grants::secrets::Secrets;
@@ -71,7 +72,7 @@ pub(crate) struct Attempt {
     /// The handler's result, if the guest reported it before finishing its other work.
     pub(crate) returned: Option<String>,
     /// The frames that the engine of a script last reported.
-    pub(crate) script_frames: String,
+    pub(crate) sample: Option<Sample>,
     pub(crate) times: Times,
     pub(crate) limits: Limits,
     /// When the attempt reaches its time limit.

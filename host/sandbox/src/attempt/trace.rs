@@ -2,7 +2,7 @@
 
 use std::io::{Cursor, Write as _};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
 use wasmtime::{Error, FrameInfo, Trap, WasmBacktrace};
@@ -49,18 +49,28 @@ pub(crate) async fn frames(error: &Error, debug_info: Option<&Arc<DebugInfo>>, h
     lines(shown)
 }
 
+/// The stack of a script, as its engine has reported it.
+pub(crate) struct Sample {
+    /// One line per frame.
+    pub(crate) frames: String,
+    pub(crate) taken_at: Instant,
+}
+
 /// Formats the stack of a script that `error` has ended. Its WebAssembly frames would show only the engine, so this
-/// uses the frames that the engine last `reported`. Those may be milliseconds old, which is good enough to find a long
-/// computation, but would mislead about a wait or any other trap.
-pub(crate) fn script_frames(error: &Error, language: &Language, reported: &str) -> String {
+/// uses the latest `sample`. That is good enough to find a long computation, but would mislead about a wait or any
+/// other trap. An engine takes no samples in native code, so the text includes the sample's age.
+pub(crate) fn script_frames(error: &Error, language: &Language, sample: Option<&Sample>) -> String {
     let is_exhausted = error.is::<Interrupt>() || error.downcast_ref() == Some(&Trap::OutOfFuel);
     let was_computing = error.is::<WasmBacktrace>();
     if !is_exhausted || !was_computing {
         String::new()
-    } else if reported.is_empty() {
-        format!("\n    at {}", language.unreported_frame)
+    } else if let Some(sample) = sample
+        && !sample.frames.is_empty()
+    {
+        let age = sample.taken_at.elapsed().as_millis();
+        format!("{}\n    (sampled {age} ms before the end)", script_lines(&sample.frames))
     } else {
-        script_lines(reported)
+        format!("\n    at {}", language.unreported_frame)
     }
 }
 

@@ -1,10 +1,12 @@
 //! `jobq:engine`: what the engine of a script imports besides the handler contract.
 
 use std::net::SocketAddr;
+use std::time::Instant;
 
 use wasmtime::component::{HasSelf, Linker};
 
 use crate::attempt::state::Host;
+use crate::attempt::trace::Sample;
 use crate::reuse::discard::Discard;
 use crate::script::bindings::MAX_FRAMES;
 use crate::script::bindings::jobq::engine::{certificates, reuse, scratch, source, trace};
@@ -58,6 +60,7 @@ impl source::Host for Host {
 
 impl trace::Host for Host {
     fn report(&mut self, frames: String) {
-        (self.attempt.script_frames, _) = self.attempt.output.secrets().redact_truncated(frames, MAX_FRAMES);
+        let (frames, _) = self.attempt.output.secrets().redact_truncated(frames, MAX_FRAMES);
+        self.attempt.sample = Some(Sample { frames, taken_at: Instant::now() });
     }
 }
