@@ -124,7 +124,7 @@ class TestPluginDirectory:
         [
             ("./lib/rate", {"lib/rate.js": "export default 2"}),
             ("./lib/rate", {"lib/rate.ts": "export default 2"}),
-            ("rate", {"base.json": '{"compilerOptions": {"paths": {"rate": ["./two.js"]}}}'}),
+            ("rate", {"tsconfig.json": '{"compilerOptions": {"paths": {"rate": ["./two.js"]}}}'}),
             ("rate", {"local/rate.js": "export default 2"}),
             ("rate", {"node_modules/rate/package.json": '{"main": "two.js"}'}),
             ("rate", {"node_modules/rate/index.js": "export default 2"}),
@@ -133,7 +133,7 @@ class TestPluginDirectory:
     def test_a_bundle_is_never_stale(self, app, source, change):
         app.write(dict.fromkeys(["lib/rate.js", "node_modules/rate/index.js"], "export default 1"))
         app.write(dict.fromkeys(["two.js", "node_modules/rate/two.js"], "export default 2"))
-        app.write({"tsconfig.json": '{"extends": "./base.json"}', "base.json": '{"compilerOptions": {"baseUrl": "local"}}'})
+        app.write({"tsconfig.json": '{"compilerOptions": {"baseUrl": "local"}}'})
         app.write({"node_modules/rate/package.json": "{}", "rate.js": f"export {{ default }} from '{source}'"})
         app.write({"jobs/a.js": "import rate from '../rate.js'; export const handle = () => rate"})
         app.build()
@@ -141,6 +141,22 @@ class TestPluginDirectory:
         app.write(change)
         app.build()
         assert app.result("a") == 2
+
+    @pytest.mark.parametrize("base", ["./base.jsonc", "./node_modules/settings/tsconfig.json"])
+    def test_a_change_to_inherited_compiler_settings_is_noticed(self, app, base):
+        app.write({"tsconfig.json": json.dumps({"extends": base}), "1.js": "export default 1", "2.js": "export default 2"})
+        app.write({"jobs/a.js": "import rate from 'rate'; export const handle = () => rate"})
+        for rate in (1, 2):
+            app.write({base: json.dumps({"compilerOptions": {"paths": {"rate": [f"{app.dir}/{rate}.js"]}}})})
+            app.build()
+            assert app.result("a") == rate
+
+    def test_a_new_file_that_a_computed_import_matches_is_bundled(self, app):
+        app.write({"jobs/a.js": "export const handle = async (_, ctx) => (await import(`../texts/${ctx.jobType}.txt`)).default"})
+        for name in ("other", "a"):
+            app.write({f"texts/{name}.txt": name})
+            app.build()
+        assert app.result("a") == "a"
 
     def test_every_build_says_what_attempts_repeat(self, app):
         app.write({"jobs/a.js": "const url = process.env.URL\nexport const handle = () => url", "jobq.toml": "[jobs.a]\nenv.URL = 'x'"})

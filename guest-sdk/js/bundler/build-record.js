@@ -59,7 +59,8 @@ export class BuildRecord {
     // The layout doesn't look inside installed packages.
     for (let directory = dirname(file); directory.includes('/node_modules/'); directory = dirname(directory)) {
       if (this.#stamps.has(directory)) break
-      for (const path of [directory, join(directory, 'package.json')]) this.#stamps.set(path, stamp(path))
+      const paths = [directory, join(directory, 'package.json'), join(directory, 'node_modules')]
+      for (const path of paths) this.#stamps.set(path, stamp(path))
     }
   }
 

@@ -4,10 +4,10 @@ import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
 import { stamp } from './stamp.js'
 
-/** The files to which an import without an extension can lead. */
-const MODULE = /\.([cm]?[jt]sx?|css|json|node)$/
-
 const COMPILER_SETTINGS = /^[jt]sconfig.*\.json$/
+
+/** Compiler settings that inherit from another file, or that name a parent directory. */
+const REFERS_ELSEWHERE = /"extends"|\.\.["/]/
 
 /** What esbuild looks for in the directories above a file. */
 const SEARCHED_ABOVE = ['jsconfig.json', 'node_modules', 'package.json', 'tsconfig.json']
@@ -41,7 +41,7 @@ function* describe(application, directory, isInstalled = false) {
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
     const path = join(directory, entry.name)
     if (entry.name === '.git' || path === application.pluginDir) continue
-    if (COMPILER_SETTINGS.test(entry.name) && readFileSync(path, 'utf8').includes('"..')) throw new ReachesOutside()
+    if (COMPILER_SETTINGS.test(entry.name) && REFERS_ELSEWHERE.test(readFileSync(path, 'utf8'))) throw new ReachesOutside()
 
     if (entry.isSymbolicLink()) {
       const target = realpathSync(path)
@@ -51,7 +51,8 @@ function* describe(application, directory, isInstalled = false) {
       yield* describe(application, path, isInstalled || entry.name === 'node_modules')
     } else if (isInstalled || entry.name.endsWith('.json')) {
       yield `${path} ${stamp(path)}`
-    } else if (MODULE.test(entry.name)) {
+    } else {
+      // An import with a computed name can match a new file of any type.
       yield path
     }
   }
