@@ -125,6 +125,19 @@ class TestRebuilds:
         app.build()
         assert app.result("a") == 2
 
+    @pytest.mark.parametrize("statement", ["import pydoc; ab_test = pydoc.locate('shop.ab_test')", "from offers import *"])
+    def test_a_module_that_is_named_like_a_test_is_bundled_if_a_string_names_it(self, app, statement):
+        app.write({"shop/ab_test.py": "RATE = 2", "jobs/a.py": f"{statement}\n" + returning("ab_test.RATE")})
+        if "offers" in statement:
+            app.write({"offers/__init__.py": "__all__ = ['ab_test']", "offers/ab_test.py": "RATE = 2"})
+        app.build()
+        assert app.result("a") == 2
+
+    def test_the_build_names_shared_code_that_may_import_every_handler(self, app):
+        assert "every handler" not in app.build().stderr
+        app.write({"shop.py": "DEBUG = False\nINSTALLED_APPS = ['jobs']"})
+        assert "shop.py:2 may import every handler" in app.build().stderr
+
     def test_a_handler_that_no_code_names_comes_with_its_remedy(self, app):
         app.write({"jobs/a.py": "import pickle\n" + returning("pickle.loads(b'cjobs.b\\nRATE\\n.')")})
         app.build()

@@ -50,13 +50,16 @@ def build(arguments: argparse.Namespace) -> list[dict]:
         files = project_files.read(application, handlers, [*arguments.private, *secrets], arguments.database, notes)
         files |= compiler.compile_project(files, application.state_dir / "bytecode.zip")
         packages = dependencies.install(application, compiler, secrets, notes)
-        notes.save()
 
         entry_points = EntryPoints(files, handlers[0])
         reports = []
         for handler in handlers:
             own_files = bundle.without_sources(files, entry_points.unneeded_by(handler))
             reports.append(plugin_dir.stage(application, bundle.Bundle(handler, own_files, packages)))
+        if len(handlers) > 1 and entry_points.importing_places:
+            places = ", ".join(sorted(entry_points.importing_places))
+            notes.show(f"note: {places} may import every handler, so saving one rebuilds all bundles")
+        notes.save()
         return reports
 
 

@@ -36,6 +36,8 @@ class EntryPoints:
         words = IMPORTING_MODULES | IMPORTING_NAMES | {name[-1] for name in self._names.values()} | set(self._handler_package)
         self._mention = re.compile(rb"\b(?:%b)\b" % b"|".join(re.escape(word.encode()) for word in words))
         self._imported_by = cache(self._find_imported_by)
+        # The lines of shared code that may import every handler, as far as `unneeded_by` has read it.
+        self.importing_places: set[str] = set()
 
     def unneeded_by(self, handler: Handler) -> set[str]:
         needed = {handler.file, *self._shared}
@@ -49,8 +51,7 @@ class EntryPoints:
     def _is_entry_point(self, path: str) -> bool:
         file = PurePosixPath(path)
         is_handler = file.parent == self._handler_dir and not file.name.startswith("_")
-        is_test = file.stem in ("conftest", "tests") or file.stem.startswith("test_") or file.stem.endswith("_test")
-        return is_handler or is_test
+        return is_handler or is_test(file.stem)
 
     def _find_imported_by(self, path: str) -> set[str]:
         """Returns the entry points that a file may import."""
@@ -64,10 +65,14 @@ class EntryPoints:
             # The engine's Python may be newer than this one, and accept the file.
             return set(self._names)
 
-        names = {name for node in nodes for name in imported_names(node, path)}
-        names |= {name for node in nodes for name in quoted_names(node, self._handler_package)}
-        if any(map(calls_importer, nodes)) or any(map(is_importer, names)) or any(map(self._may_be_any_handler, names)):
-            return set(self._names)
+        names = set()
+        for node in nodes:
+            found = {*imported_names(node, path), *quoted_names(node, self._handler_package)}
+            if calls_importer(node) or any(map(is_importer, found)) or any(map(self._may_be_any_handler, found)):
+                if path in self._shared:
+                    self.importing_places.add(f"{path}:{node.lineno}")
+                return set(self._names)
+            names |= found
         return {entry for entry, file in self._names.items() if any(leads_to(name, file) for name in names)}
 
     def _may_be_any_handler(self, name: Name) -> bool:
@@ -96,11 +101,19 @@ def imported_names(node: ast.AST, path: str) -> Iterator[Name]:
 
 
 def quoted_names(node: ast.AST, package: Name) -> Iterator[Name]:
-    """Yields the name in a string that a library may import, such as "jobs.invoice:handle", if it is in `package`."""
+    """Yields what a library may import from a string: a name in `package`, such as "jobs.invoice:handle", or a test."""
     if isinstance(node, ast.Constant) and isinstance(node.value, str):
         name = tuple(re.split(r"[.:/]", node.value))
         if name[: len(package)] == package:
             yield name
+        for part in name:
+            if is_test(part):
+                yield (part,)
+
+
+def is_test(module: str) -> bool:
+    """Whether test runners would collect the module. It may still be application code, such as `ab_test`."""
+    return module in ("conftest", "tests") or module.startswith("test_") or module.endswith("_test")
 
 
 def is_importer(name: Name) -> bool:
