@@ -89,7 +89,8 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 }
 
 fn nothing_to_build() -> Failure {
-    let message = "the current directory is not a plugin project, and has no jobs/ directory with a package.json or pyproject.toml";
+    let message = "the current directory is not a plugin project, and an application needs both a jobs/ directory \
+                   and a package.json or pyproject.toml beside it";
     Failure::new(Code::NotFound, message).hint(
         "name the directory to build, or create a handler with `jobq plugin new NAME --lang LANGUAGE`; \
          a script in the plugin directory needs no build",
