@@ -108,6 +108,8 @@ def test_load_errors(build, path):
 @pytest.mark.parametrize("path, check, expected", CHECKS)
 def test_check(jobq, servers, authority, build, path, check, expected, tmp_path, pytestconfig):
     reuse = pytestconfig.getoption("--reuse")
+    if reuse and "needs_exit" in expected:
+        pytest.skip("a reused instance doesn't exit")
     project, built = build(path)
     assert built.returncode == 0, built.stdout + built.stderr
     plugin = plugin_of(project, check)

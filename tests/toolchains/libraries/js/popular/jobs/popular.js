@@ -32,8 +32,9 @@ const checks = {
     return [
       [data.json, data.args, data.headers.Authorization],
       (await client.postForm('/post', { field: 'value' })).data.form,
-      await client.get('/status/404').catch(({ response }) => response.status),
+      // This isn't last, because a request that has only just been aborted prevents reuse.
       await axios.get(`${probe}/hang`, { timeout: 50 }).catch(axios.isAxiosError),
+      await client.get('/status/404').catch(({ response }) => response.status),
     ]
   },
 

@@ -534,6 +534,7 @@ async def forgotten_executor_in_async_step(_, ctx):
 
 
 async def caught_futures(*_):
+    kept.clear()
     for start in (kept_executor, kept_gather, kept_shield):
         await start()
     return [str(error) for error in await asyncio.gather(*kept, return_exceptions=True)]

@@ -62,3 +62,8 @@ def stripe_charge(payload):
         stripe.Customer.retrieve("cus_missing")
     except stripe.InvalidRequestError as error:
         return [customer.email, charge.amount, charge.status, error.http_status]
+
+
+def stripe_without_telemetry(payload):
+    stripe.enable_telemetry = False
+    return stripe_charge(payload)

@@ -33,4 +33,6 @@ def orm_and_templates():
     for total in ("19.90", "0.10"):
         Order.objects.create(total=total, placed_at=datetime.fromtimestamp(NEW_YEAR))
     context = Order.objects.filter(placed_at__year=2027).aggregate(sum=Sum("total")) | {"order": Order.objects.first()}
+    with connection.schema_editor() as editor:
+        editor.delete_model(Order)
     return engines["django"].from_string('{{ sum|floatformat:2 }} {{ order.placed_at|date:"r" }}').render(context)
