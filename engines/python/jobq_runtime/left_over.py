@@ -70,7 +70,7 @@ def note_collection(phase: str, _: dict[str, int]) -> None:
 
 
 def catch_late_exits() -> None:
-    """asyncio reports every other exception, but lets these two stop the loop, which would fail the running job."""
+    """Keeps a SystemExit or KeyboardInterrupt in leftover work from stopping the loop and failing the running job."""
     run = asyncio.Handle._run
 
     def run_and_catch(handle: asyncio.Handle) -> None:

@@ -12,7 +12,7 @@ const REFERS_ELSEWHERE = /"extends"|\.\.["/]/
 /** What esbuild looks for in the directories above a file. */
 const SEARCHED_ABOVE = ['jsconfig.json', 'node_modules', 'package.json', 'tsconfig.json']
 
-/** Says that files outside the application may affect its bundles, as in a monorepo. */
+/** Says that files outside the summary may affect the bundles, as in a monorepo. */
 class ReachesOutside extends Error {}
 
 export const isWithin = (root, path) => `${path}${sep}`.startsWith(`${root}${sep}`)

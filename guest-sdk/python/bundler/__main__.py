@@ -58,7 +58,7 @@ def build(arguments: argparse.Namespace) -> list[dict]:
             reports.append(plugin_dir.stage(application, bundle.Bundle(handler, own_files, packages)))
         if len(handlers) > 1 and entry_points.importing_places:
             places = ", ".join(sorted(entry_points.importing_places))
-            notes.show(f"note: {places} may import every handler, so saving one rebuilds all bundles")
+            notes.show(f"note: {places} may import every handler, so saving any handler rebuilds all bundles")
         notes.save()
         return reports
 

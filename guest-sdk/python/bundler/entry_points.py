@@ -36,7 +36,7 @@ class EntryPoints:
         words = IMPORTING_MODULES | IMPORTING_NAMES | {name[-1] for name in self._names.values()} | set(self._handler_package)
         self._mention = re.compile(rb"\b(?:%b)\b" % b"|".join(re.escape(word.encode()) for word in words))
         self._imported_by = cache(self._find_imported_by)
-        # The lines of shared code that may import every handler, as far as `unneeded_by` has read it.
+        # One "path:line" for each shared module that may import every handler. `unneeded_by` fills this set.
         self.importing_places: set[str] = set()
 
     def unneeded_by(self, handler: Handler) -> set[str]:

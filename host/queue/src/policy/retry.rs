@@ -150,7 +150,7 @@ impl RetryPolicy {
         let count_with_outcome = tries.count_with_outcome(outcome);
         let is_at_job_limit = tries.attempt >= tries.max_attempts.unwrap_or(self.max_attempts);
         let is_at_outcome_limit = outcome_policy.max_attempts.is_some_and(|max| count_with_outcome >= max);
-        // What earlier jobs have left in an instance takes memory, and fuel to collect. A retry gets a fresh instance.
+        // Data from earlier jobs occupies memory, and collecting it uses fuel. A retry gets a fresh instance.
         let may_fit_when_fresh = tries.warm && matches!(outcome, Outcome::OutOfMemory | Outcome::OutOfFuel);
         let is_final = self.dead_on.contains(&outcome) && !may_fit_when_fresh;
         if is_at_job_limit || is_at_outcome_limit || is_final {

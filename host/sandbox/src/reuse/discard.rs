@@ -3,8 +3,8 @@
 /// Why an instance that could have been reused was dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Discard {
-    /// Its attempt didn't complete, or was interrupted after the handler had returned. That includes a snooze and a
-    /// suspension.
+    /// Its attempt failed, was stopped, snoozed, suspended its job, or reached its time limit, even after the handler
+    /// had returned.
     NotCompleted,
     /// Its attempt left an HTTP request open, or its response unread.
     OpenRequest,

@@ -60,7 +60,8 @@ A client has 10 seconds to send the headers, 30 for the first 128 KiB of the bod
 | Larger bodies | 128 MiB | 64 MiB | The request waits |
 | Unread responses over 256 KiB | 128 MiB | 96 MiB | 503, or the response waits if the request changed something |
 
-A deployment's body may exceed 64 MiB, up to about twice its `max_code`. It then counts as 64 MiB.
+A deployment's body may exceed 64 MiB, up to about twice `max_code`. Such a body counts as 64 MiB towards these \
+limits.
 
 Logs, attempts, step values and large claims are read from the database as you receive them, so they leave out \
 anything that is deleted meanwhile. Each of their pages counts as a response. If a page can't be read or exceeds the \
