@@ -136,7 +136,10 @@ fn traffic_per_job(count: usize) -> impl Iterator<Item = usize> {
     std::iter::repeat_with(move || {
         let before = bytes.load(Ordering::SeqCst);
         let added = served.post("/v1/jobs/bulk", r#"[{"type": "t0", "in": "1s"}]"#).json();
-        served.project.await_status(added["jobs"][0]["id"].as_str().unwrap(), "completed");
+        // `jobq show` would take seconds to read these settings, and the daemon's periodic work would count meanwhile.
+        let id = added["jobs"][0]["id"].as_str().unwrap();
+        let completed = format!("SELECT count(*) FROM jobs WHERE id = '{id}' AND status = 'completed'");
+        eventually("the job to complete", || (served.project.count(&completed) == 1).then_some(()));
         bytes.load(Ordering::SeqCst) - before
     })
 }
