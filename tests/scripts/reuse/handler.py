@@ -131,7 +131,7 @@ def leave_failing_callback(ctx):
 
 
 def leave_exit(ctx):
-    kept.append(asyncio.create_task(when_armed(lambda: sys.exit("boom"))))
+    kept.append(asyncio.create_task(when_armed(lambda: sys.exit("told to exit"))))
 
 
 def exit_in_own_task(ctx):
