@@ -70,7 +70,8 @@ test('an unknown term is an error, in the search field and in the address', asyn
   const messages = { 'status=faild': 'faild', 'stauts=dead': 'stauts is not a filter', 'since=yesteryear': 'yesteryear' };
   for (const [query, message] of Object.entries(messages)) {
     await page.goto(`/#/jobs?${query}`);
-    await expect(page.getByRole('alert')).toContainText(message);
+    // The search field clears its own alert after the page has rendered. With a list, this waits until only one is left.
+    await expect(page.getByRole('alert')).toHaveText([new RegExp(message)]);
     await expect(page.locator('tbody tr')).toHaveCount(0);
     await expect(page.getByRole('button', { name: 'Delete all…' })).toHaveCount(0);
   }
