@@ -5,10 +5,10 @@ use std::process::Command;
 
 use jobq_harness::repository;
 
-/// The packages that a build links, each as `NAME vVERSION FEATURE,FEATURE`.
+/// The packages that a build links or runs as macros, each as `NAME vVERSION FEATURE,FEATURE`.
 fn packages(selection: &[&str], edges: &str) -> BTreeSet<String> {
     let mut tree = Command::new(env!("CARGO"));
-    tree.args(["tree", "--locked", "--color=never", "--prefix=none", "--format={p} {f}", "--edges=no-proc-macro"]);
+    tree.args(["tree", "--locked", "--color=never", "--prefix=none", "--format={p} {f}"]);
     let output = tree.args(["--edges", edges]).args(selection).current_dir(repository()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap().lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
