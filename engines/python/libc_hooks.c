@@ -27,6 +27,9 @@ int __wasilibc_open_nomode(const char *path, int flags);
 /* Evaluates `call` with `flag` cleared, so that it reaches the original function. */
 #define UNHOOKED(flag, call) ({ flag = false; __auto_type result = call; flag = true; result; })
 
+/* The nested calls that a callback may make beyond Python's recursion limit, which its caller may have reached. */
+#define CALLBACK_DEPTH 50
+
 /* A dict of the callbacks by name. */
 static PyObject *callbacks;
 
@@ -44,7 +47,10 @@ static long long call(const char *name, long long fallback, const char *format, 
         va_start(values, format);
         PyObject *arguments = Py_VaBuildValue(format, values);
         va_end(values);
+        int recursion_limit = Py_GetRecursionLimit();
+        Py_SetRecursionLimit(Py_MIN(recursion_limit, INT_MAX - CALLBACK_DEPTH) + CALLBACK_DEPTH);
         PyObject *result = arguments ? PyObject_CallObject(callback, arguments) : NULL;
+        Py_SetRecursionLimit(recursion_limit);
         if (result != NULL && result != Py_None) number = PyLong_AsLongLong(result);
         /* The C function has no way to pass an exception on, and its result would be wrong. */
         if (PyErr_Occurred()) Py_FatalError("a callback of the C library has failed");
@@ -125,6 +131,17 @@ static ssize_t sealed_write(int descriptor, const char *data, size_t length) {
     if (descriptor != STDOUT_FILENO && descriptor != STDERR_FILENO) return fail_with(EBADF);
     call("write_output", 0, "(iy#)", descriptor, data, (Py_ssize_t)length);
     return length;
+}
+
+/* Sleeps, which may be where an attempt runs out of time. */
+
+static bool hooks_sleep;
+
+static int sleep_with_sample(clockid_t clock, int flags, const struct timespec *duration, struct timespec *remaining) {
+    call("begin_wait", 0, "()");
+    int error = UNHOOKED(hooks_sleep, clock_nanosleep(clock, flags, duration, remaining));
+    call("end_wait", 0, "()");
+    return error;
 }
 
 /* Files. */
@@ -340,7 +357,6 @@ static const struct {
     {"wall_clock_resolution", sealed_wall_resolution, &is_sealed},
     {"monotonic_clock_resolution", sealed_monotonic_resolution, &is_sealed},
     {"__wasilibc_random", sealed_random, &is_sealed},
-    {"clock_nanosleep", sealed_sleep, &is_sealed},
     {"__wasilibc_find_abspath", sealed_find_path, &is_sealed},
     {"descriptor_table_get_ref", sealed_find_descriptor, &is_sealed},
     {"__isatty", sealed_isatty, &is_sealed},
@@ -355,7 +371,9 @@ static const struct {
     {"__wasilibc_nocwd_openat_nomode", open_and_track, &hooks_transfers},
     {"__lseek", seek_from_tracked_position, &hooks_transfers},
     {"write", write_all, &hooks_transfers},
+    {"clock_nanosleep", sleep_with_sample, &hooks_sleep},
     /* A later hook of the same function comes first. */
+    {"clock_nanosleep", sealed_sleep, &is_sealed},
     {"write", sealed_write, &is_sealed},
     {"iconv_open", open_converter, &hooks_encodings},
     {"iconv_close", close_converter, &hooks_encodings},
@@ -397,6 +415,7 @@ PyMODINIT_FUNC PyInit__libc_hooks(void) {
     PyObject *module = PyModule_Create(&definition);
     callbacks = PyDict_New();
     if (module == NULL || PyModule_AddObjectRef(module, "callbacks", callbacks) < 0) return NULL;
+    hooks_sleep = true;
     hooks_files = true;
     hooks_transfers = true;
     hooks_encodings = true;

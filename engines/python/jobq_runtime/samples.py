@@ -1,24 +1,37 @@
-"""Tells the host where the script is computing, so that it can say where the time or the fuel ran out.
+"""Tells the host which line is running, so that it can say where the time or the fuel ran out.
 
-`builder/component/sampling.py` makes the interpreter raise the signal.
+The stack is sampled when a call blocks, and at a signal that `builder/component/sampling.py` makes the interpreter raise.
 """
 
 import signal
+import sys
 from types import FrameType
 
+import _libc_hooks
 from wit_world.imports import trace
 
 from .files import archive
-from .script.errors import MAX_FRAMES, frame_line, is_shown
+from .frames import MAX_FRAMES, frame_line, is_shown
 
 
-def report(number: int, frame: FrameType | None) -> None:
+def report_computation(number: int, frame: FrameType | None) -> None:
     try:
         if lines := describe(frame):
             trace.report("\n".join(lines))
     except RecursionError:
         # The script is close to the limit, and mustn't fail because of this.
         pass
+
+
+def begin_wait() -> None:
+    """Samples a call that is about to block. The sample is empty while an `async` handler awaits."""
+    lines = describe(sys._getframe())
+    trace.report("\n".join(lines))
+
+
+def end_wait() -> None:
+    """Clears the sample, so that a later timeout doesn't blame a wait that is over."""
+    trace.report("")
 
 
 def describe(frame: FrameType | None) -> list[str]:
@@ -33,4 +46,5 @@ def describe(frame: FrameType | None) -> list[str]:
 
 
 def install() -> None:
-    signal.signal(signal.SIGPROF, report)
+    signal.signal(signal.SIGPROF, report_computation)
+    _libc_hooks.callbacks.update(begin_wait=begin_wait, end_wait=end_wait)

@@ -1,15 +1,62 @@
 //! The error of an attempt names its cause and the remedy.
 
+use std::net::TcpListener;
+
 use super::support::{handler, project, returning};
 
 #[test]
-fn a_timeout_tells_computing_from_waiting() {
-    let project = project("timeout = \"1s\"");
-    let computing = project.python(&handler("    while True: pass")).error("timed_out");
-    assert!(computing.contains("at handle (a.py:2)\n    (sampled "), "{computing}");
-    let source = handler("    for _ in range(100_000): pass\n    import time; time.sleep(3600)");
-    let waiting = project.python(&source).error("timed_out");
-    assert!(waiting.ends_with("while waiting in a host call"), "{waiting}");
+fn a_timeout_shows_the_line_that_computes() {
+    let error = project("timeout = \"1s\"").python(&handler("    while True: pass")).error("timed_out");
+    assert!(error.contains("(`timeout`):\n    at handle (a.py:2)\n    (sampled "), "{error}");
+}
+
+#[test]
+fn a_timeout_shows_the_line_that_blocks() {
+    // The kernel accepts connections to this port, but nothing answers.
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = silent.local_addr().unwrap().port();
+    let grants = format!("tcp = [\"127.0.0.1:{port}\"]\nhttp = [\"http://127.0.0.1:{port}\"]");
+    let project = project(&format!("timeout = \"1s\"\n{grants}"));
+    let request = format!("urllib.request.urlopen('http://127.0.0.1:{port}')");
+    let handshake = "tls.wrap_socket(peer, server_hostname='127.0.0.1').recv(1)";
+    for call in ["time.sleep(3600)", "peer.recv(1)", handshake, &request] {
+        let source = format!(
+            r#"import socket, ssl, time, urllib.request
+tls = ssl.create_default_context()
+def handle(payload, ctx):
+    peer = socket.create_connection(("127.0.0.1", {port}))
+    {call}
+"#
+        );
+        let error = project.python(&source).error("timed_out");
+        assert!(error.contains("while waiting in a host call:\n    at handle (a.py:5)\n"), "{call}: {error}");
+    }
+}
+
+#[test]
+fn a_timeout_during_an_await_blames_no_earlier_line() {
+    let source = "
+import asyncio
+async def handle(payload, ctx):
+    for _ in range(100_000): pass
+    await asyncio.sleep(3600)
+";
+    let error = project("timeout = \"1s\"").python(source).error("timed_out");
+    assert!(error.ends_with("while waiting in a host call"), "{error}");
+}
+
+#[test]
+fn a_timeout_in_native_code_blames_no_wait_that_is_over() {
+    let source = handler("    import time; time.sleep(0.001)\n    sum(range(10**12))");
+    let error = project("timeout = \"1s\"").python(&source).error("timed_out");
+    assert!(!error.contains("a.py:2"), "{error}");
+}
+
+#[test]
+fn sleeping_at_the_recursion_limit_raises_the_usual_error() {
+    let source = handler("    import time; time.sleep(0)\n    handle(payload, ctx)");
+    let error = project("").python(&source).error("failed");
+    assert!(error.contains("RecursionError"), "{error}");
 }
 
 #[test]

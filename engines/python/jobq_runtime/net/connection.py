@@ -4,15 +4,13 @@ import errno
 import time
 from collections.abc import Callable
 
-from wit_world.imports import monotonic_clock, poll
+from wit_world.imports import poll
 
 from .. import sealed
+from . import polling
 
 # Bytes that a connection buffers in each direction before it applies backpressure.
 BUFFER_SIZE = 128 << 10
-
-# The longest single wait, in seconds. It keeps huge timeouts within the host's 64 bits of nanoseconds.
-MAX_WAIT = 86_400
 
 DEADLOCK = (
     "this would wait forever, because nothing is in progress. If many large HTTP responses are open, read or close them"
@@ -98,16 +96,10 @@ def turn(timeout: float | None) -> None:
     sealed.require_attempt(sealed.Use.WAITING)
     waiting = [(connection, pollable) for connection in list(active) for pollable in connection.pollables()]
     pollables = [pollable for _, pollable in waiting]
-    if timeout is not None:
-        with monotonic_clock.subscribe_duration(int(min(timeout, MAX_WAIT) * 1e9)) as timer:
-            ready = poll.poll([*pollables, timer])
-    elif pollables:
-        ready = poll.poll(pollables)
-    else:
+    if timeout is None and not pollables:
         raise OSError(errno.EDEADLK, DEADLOCK)
-    for index in ready:
-        if index < len(waiting):
-            waiting[index][0].advance()
+    for index in polling.wait(pollables, timeout):
+        waiting[index][0].advance()
     release_closed()
 
 

@@ -12,7 +12,6 @@ from wit_world.imports import (
     certificates,
     instance_network,
     ip_name_lookup,
-    monotonic_clock,
     network,
     poll,
     streams,
@@ -22,8 +21,9 @@ from wit_world.imports import (
 from wit_world.imports.network import ErrorCode
 from wit_world.imports.tcp_create_socket import create_tcp_socket
 
-from .. import sealed
-from .connection import BUFFER_SIZE, MAX_WAIT, Connection, active, wait_until
+from .. import samples, sealed
+from . import polling
+from .connection import BUFFER_SIZE, Connection, active, wait_until
 from .handles import Handles
 from .tls_errors import SSL_ERROR_SSL, SSLCertVerificationError, SSLError
 from .tls_settings import TlsSettings
@@ -70,9 +70,8 @@ class TcpConnection(Connection):
         with os_errors(self._peer), Handles() as handles:
             self._socket = handles.add(create_tcp_socket(family))
             self._socket.start_connect(handles.add(instance_network.instance_network()), remote)
-            limit = int(min(timeout or MAX_WAIT, MAX_WAIT) * 1e9)
-            with self._socket.subscribe() as connected, monotonic_clock.subscribe_duration(limit) as timer:
-                if 0 not in poll.poll([connected, timer]):
+            with self._socket.subscribe() as connected:
+                if not polling.wait([connected], timeout or None):
                     raise TimeoutError("timed out")
             self._input, self._output = map(handles.add, self._socket.finish_connect())
             self._readable = handles.add(self._input.subscribe())
@@ -93,6 +92,7 @@ class TcpConnection(Connection):
             # Anyone on the network could have forged these bytes.
             raise SSLError(SSL_ERROR_SSL, f"{self._peer} sent plain text that wasn't read before TLS was started")
 
+        samples.begin_wait()
         try:
             tls.start(tls.Connection(*self._ends()), tls.Options(settings.server_name, settings.trusted_roots))
         except Err as error:
@@ -100,6 +100,8 @@ class TcpConnection(Connection):
             if isinstance(error.value, tls.TlsError_Certificate):
                 raise SSLCertVerificationError(SSL_ERROR_SSL, f"{reason}. {ALWAYS_VERIFIED}") from None
             raise SSLError(SSL_ERROR_SSL, reason) from None
+        finally:
+            samples.end_wait()
 
     def peer_certificate(self) -> bytes | None:
         """Returns the server's certificate as DER, or None unless the connection is open and encrypted."""
@@ -174,7 +176,7 @@ def resolve(host: str, peer: str) -> list[Address]:
         ip_name_lookup.resolve_addresses(net, host) as lookup,
         lookup.subscribe() as resolved,
     ):
-        resolved.block()
+        polling.wait([resolved], None)
         return [
             ipaddress.IPv4Address(bytes(address.value))
             if isinstance(address, network.IpAddress_Ipv4)

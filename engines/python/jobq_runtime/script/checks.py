@@ -10,9 +10,10 @@ from typing import NamedTuple
 
 from .. import extensions
 from ..files import archive
+from ..frames import shown
 from ..sealed import NeedsAttempt
 from . import compiler
-from .errors import LoadError, shown
+from .errors import LoadError
 from .program import NO_HANDLE
 
 

@@ -8,8 +8,7 @@ from jobq.handler.answers import Fatal
 
 from .. import extensions
 from ..files import archive
-
-MAX_FRAMES = 10
+from ..frames import MAX_FRAMES, frame_line, is_shown, shown
 
 # These modules have only the members that the platform supports.
 SYSTEM_MODULES = ("os", "signal", "socket")
@@ -35,10 +34,6 @@ def explain(error: BaseException) -> str:
     frames = [(frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__)]
     lines = [frame_line(code, line) for code, line in frames if is_shown(code)]
     return "\n".join([headline, *lines[::-1][:MAX_FRAMES]])
-
-
-def frame_line(code, line: int) -> str:
-    return f"    at {code.co_name} ({shown(code.co_filename)}:{line})"
 
 
 def add_advice(error: BaseException) -> None:
@@ -87,14 +82,3 @@ def is_beside_handler(module: str) -> bool:
     package = sys.modules.get(module.rpartition(".")[0])
     handler_dir = sys.argv[0].rpartition("/")[0]
     return handler_dir in getattr(package, "__path__", ())
-
-
-def is_shown(code) -> bool:
-    return code.co_filename.startswith(archive.PROJECT) or archive.is_library(code.co_filename)
-
-
-def shown(path: str) -> str:
-    """Returns a path relative to the application, or to the directory of the packages."""
-    for directory in (archive.PROJECT, archive.DEPENDENCIES, archive.PACKAGES):
-        path = path.removeprefix(f"{directory}/")
-    return path

@@ -9,9 +9,10 @@ from collections.abc import Set
 
 from .. import lost_work
 from ..files import archive
+from ..frames import shown
 from ..sealed import NeedsAttempt
 from . import assumptions, checks, lazy_imports
-from .errors import LoadError, shown
+from .errors import LoadError
 from .plan import Plan, is_within
 from .program import Program
 from .recorder import Recorder

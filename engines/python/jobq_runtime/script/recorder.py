@@ -21,9 +21,9 @@ from types import CodeType, FrameType
 
 from .. import environment, sealed
 from ..files import archive, overlay
+from ..frames import is_shown, shown
 from ..sealed import Use
 from . import assumptions, generators, renewed
-from .errors import is_shown, shown
 from .plan import Plan, is_within
 
 # No debugger or profiler uses this id of `sys.monitoring`.

@@ -307,7 +307,7 @@ impl EndedAttempt<'_> {
         if let Some(interrupt) = error.downcast_ref::<Interrupt>() {
             return match interrupt {
                 Interrupt::Stopped => GuestOutcome::Stopped,
-                Interrupt::Deadline => self.timed_out(),
+                Interrupt::Deadline => self.timed_out(error),
             };
         }
         if let Some(refusal) = error.downcast_ref::<Refusal>() {
@@ -410,13 +410,17 @@ impl EndedAttempt<'_> {
         format!("add `max_handles = {more}` {}", place_of(self.job_type, self.is_deployed))
     }
 
-    fn timed_out(&self) -> GuestOutcome {
+    fn timed_out(&self, error: &wasmtime::Error) -> GuestOutcome {
         let limit = jobq_duration::format(self.limits.timeout);
-        let location = match self.frames {
-            "" => " while waiting in a host call".into(),
-            frames => format!(":{frames}"),
-        };
-        GuestOutcome::TimedOut(format!("it reached its time limit of {limit} (`timeout`){location}"))
+        let mut message = format!("it reached its time limit of {limit} (`timeout`)");
+        if !error.is::<WasmBacktrace>() {
+            message.push_str(" while waiting in a host call");
+        }
+        if !self.frames.is_empty() {
+            message.push(':');
+            message.push_str(self.frames);
+        }
+        GuestOutcome::TimedOut(message)
     }
 
     fn out_of_fuel(&self) -> GuestOutcome {

@@ -57,21 +57,21 @@ pub(crate) struct Sample {
 }
 
 /// Formats the stack of a script that `error` has ended. Its WebAssembly frames would show only the engine, so this
-/// uses the latest `sample`. That is good enough to find a long computation, but would mislead about a wait or any
-/// other trap. An engine takes no samples in native code, so the text includes the sample's age.
+/// uses the latest `sample`. That is good enough to find a long computation or wait, but would mislead about any other
+/// trap. An engine doesn't sample native code, so the text includes the sample's age.
 pub(crate) fn script_frames(error: &Error, language: &Language, sample: Option<&Sample>) -> String {
     let is_exhausted = error.is::<Interrupt>() || error.downcast_ref() == Some(&Trap::OutOfFuel);
     let was_computing = error.is::<WasmBacktrace>();
-    if !is_exhausted || !was_computing {
-        String::new()
-    } else if let Some(sample) = sample
+    if !is_exhausted || !(was_computing || language.samples_waits) {
+        return String::new();
+    }
+    if let Some(sample) = sample
         && !sample.frames.is_empty()
     {
         let age = sample.taken_at.elapsed().as_millis();
-        format!("{}\n    (sampled {age} ms before the end)", script_lines(&sample.frames))
-    } else {
-        format!("\n    at {}", language.unreported_frame)
+        return format!("{}\n    (sampled {age} ms before the end)", script_lines(&sample.frames));
     }
+    if was_computing { format!("\n    at {}", language.unreported_frame) } else { String::new() }
 }
 
 /// Puts a line break in front of each frame that an engine has reported.

@@ -19,6 +19,7 @@ pub(crate) static LANGUAGES: [Language; 2] = [
         load_timeout: Duration::from_secs(15),
         needs_extensions: false,
         unreported_frame: "<native code>",
+        samples_waits: false,
     },
     Language {
         name: "Python",
@@ -30,6 +31,7 @@ pub(crate) static LANGUAGES: [Language; 2] = [
         load_timeout: Duration::from_secs(120),
         needs_extensions: true,
         unreported_frame: "<Python code>",
+        samples_waits: true,
     },
 ];
 
@@ -52,6 +54,8 @@ pub struct Language {
     pub(crate) needs_extensions: bool,
     /// What is computing when the engine hasn't reported any frames with `trace.report`.
     pub(crate) unreported_frame: &'static str,
+    /// Whether the engine also reports the frames of a call that blocks, and clears them when that call returns.
+    pub(crate) samples_waits: bool,
 }
 
 /// Where an engine's component is.
