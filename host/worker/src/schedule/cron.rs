@@ -1,8 +1,8 @@
 //! Cron expressions: five fields as in Vixie cron, or six with a leading seconds field.
 
-use croner::Cron;
 use croner::errors::CronError;
 use croner::parser::{CronParser, Seconds, Year};
+use croner::{Cron, YEAR_UPPER_LIMIT};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::{AmbiguousOffset, TimeZone};
@@ -17,6 +17,13 @@ const FIELDS: [(&str, &str); 6] = [
     ("month", "1 to 12 or JAN to DEC"),
     ("weekday", "0 to 7 or SUN to SAT, FRI#2 for the second or FRIL for the last Friday of the month"),
 ];
+
+/// The longest expression, in bytes. Listing every value of every field takes about 600.
+const MAX_LEN: usize = 1_000;
+
+/// A pattern of dates that matches at all does so within this many years. The rarest is 29 February on one weekday,
+/// which has a gap of 40 years around most turns of a century.
+const CYCLE_YEARS: i16 = 41;
 
 /// A valid cron expression that fires at least once.
 #[derive(Clone, Debug)]
@@ -49,6 +56,9 @@ pub enum ExpressionError {
         /// A description of the valid values.
         expected: &'static str,
     },
+    /// The expression is too long.
+    #[error("it has more than {MAX_LEN} bytes")]
+    TooLong,
     /// There is no such day, as with 30 February.
     #[error("it never fires, because no month has such a day")]
     Never,
@@ -61,10 +71,15 @@ impl CronExpression {
     ///
     /// See [`ExpressionError`].
     pub fn parse(text: &str) -> Result<Self, ExpressionError> {
+        if text.len() > MAX_LEN {
+            return Err(ExpressionError::TooLong);
+        }
         let cron = Box::new(parse(text).map_err(|_| explain(text))?);
         let hours = &cron.pattern.hours;
         let has_fixed_hours = !hours.from_wildcard && hours.step == 1;
-        match cron.find_next_occurrence(&DateTime::constant(2000, 1, 1, 0, 0, 0, 0), true) {
+        // croner searches until its last year, so starting one cycle before that keeps a search in vain short.
+        let start = DateTime::constant(YEAR_UPPER_LIMIT as i16 - CYCLE_YEARS, 1, 1, 0, 0, 0, 0);
+        match cron.find_next_occurrence(&start, true) {
             Ok(_) => Ok(Self { cron, has_fixed_hours }),
             Err(_) => Err(ExpressionError::Never),
         }
@@ -77,8 +92,7 @@ impl CronExpression {
     /// step fires whenever the clock shows a matching time.
     pub(super) fn next_after(&self, after: Timestamp, zone: &TimeZone) -> Option<Timestamp> {
         if !self.has_fixed_hours {
-            let next = self.cron.find_next_occurrence(&after.to_zoned_datetime(zone.clone()), false);
-            return next.ok().map(|next| next.timestamp());
+            return self.next_on_the_clock(after, zone);
         }
         let mut civil = zone.to_datetime(after);
         loop {
@@ -88,6 +102,31 @@ impl CronExpression {
                 return Some(instant);
             }
         }
+    }
+
+    /// Returns the first instant after `after` at which the zone's clocks show a matching time, or `None` if they skip
+    /// every such time for a whole cycle.
+    ///
+    /// croner's own search in a time zone tries each skipped second of each year until 5000, which takes seconds. This
+    /// one goes from one change of the clocks to the next, and never searches the same dates twice.
+    fn next_on_the_clock(&self, after: Timestamp, zone: &TimeZone) -> Option<Timestamp> {
+        let mut start = after;
+        let mut searched_from = zone.to_datetime(after);
+        let mut found = self.cron.find_next_occurrence(&searched_from, false).ok()?;
+        let last_year = searched_from.year() + CYCLE_YEARS;
+        while found.year() <= last_year {
+            let instant = zone.to_offset(start).to_timestamp(found).ok()?;
+            match zone.following(start).next() {
+                Some(change) if change.timestamp() <= instant => start = change.timestamp(),
+                _ => return Some(instant),
+            }
+            let shown = zone.to_datetime(start);
+            if shown <= searched_from || shown > found {
+                searched_from = shown;
+                found = self.cron.find_next_occurrence(&shown, true).ok()?;
+            }
+        }
+        None
     }
 }
 
@@ -154,6 +193,7 @@ mod tests {
             "@HOURLY",
             "0 0 29 2 *",
             "0 0 1 * +MON",
+            "0 0 29 2 +SUN",
         ] {
             assert!(CronExpression::parse(good).is_ok(), "{good}");
         }
@@ -179,6 +219,22 @@ mod tests {
     }
 
     #[test]
+    fn the_search_on_the_clock_agrees_with_croners_around_changes_of_the_clocks() {
+        let zone = TimeZone::get("Europe/Madrid").unwrap();
+        for text in ["*/20 * * * *", "30 */2 * * *", "59 */23 L 2 +SUN#5", "10 0-4/2 * 3,10 SUNL", "0 */2 1 * *"] {
+            let expression = CronExpression::parse(text).unwrap();
+            for change in ["2027-03-28T01:00:00Z", "2027-10-31T01:00:00Z"] {
+                for minutes in (-150..150).step_by(25) {
+                    let after = change.parse::<Timestamp>().unwrap() + jiff::SignedDuration::from_mins(minutes);
+                    let expected = expression.cron.find_next_occurrence(&after.to_zoned_datetime(zone.clone()), false);
+                    let found = expression.next_on_the_clock(after, &zone);
+                    assert_eq!(found, Some(expected.unwrap().timestamp()), "{text} after {after}");
+                }
+            }
+        }
+    }
+
+    #[test]
     fn an_error_names_the_field() {
         for (bad, error) in [
             ("", "but found 0"),
@@ -191,6 +247,7 @@ mod tests {
             ("* * * * 8", "`8` is not a valid weekday"),
             ("60 * * * * *", "`60` is not a valid second"),
             ("*/0 * * * *", "`*/0` is not a valid minute"),
+            (&format!("{}1 * * * *", "1,".repeat(500)), "more than 1000 bytes"),
             ("@reboot", "`@reboot` is not one of @yearly"),
             ("\0 🦀 * * *", "is not a valid minute"),
         ] {

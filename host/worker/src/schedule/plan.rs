@@ -11,6 +11,9 @@ use thiserror::Error;
 use super::cron::{CronExpression, ExpressionError};
 use super::recurrence::Recurrence;
 
+/// The start of 2100, when every time zone follows its latest rule for daylight saving time.
+const UNDER_CURRENT_RULES: jiff::Timestamp = jiff::Timestamp::constant(4_102_444_800, 0);
+
 /// What to do about occurrences that were missed while no daemon was running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Missed {
@@ -93,6 +96,9 @@ pub enum PlanError {
     /// The cron expression is invalid.
     #[error("cron `{0}`: {1}")]
     Cron(String, ExpressionError),
+    /// The cron expression matches only times that daylight saving time skips.
+    #[error("cron `{0}`: it never fires, because the clocks in {1} skip every time that it matches")]
+    Skipped(String, String),
     /// The time zone is unknown.
     #[error("zone: `{0}` is not a time zone: expected an IANA name such as Europe/Madrid")]
     Zone(String),
@@ -135,8 +141,12 @@ impl Plan {
     pub fn of(spec: &ScheduleSpec) -> Result<Self, PlanError> {
         let recurrence = match (&spec.cron, spec.every_ms) {
             (Some(cron), None) => {
-                let expression = CronExpression::parse(cron).map_err(|error| PlanError::Cron(cron.clone(), error))?;
+                let expression = CronExpression::parse(cron)
+                    .map_err(|error| PlanError::Cron(cron.chars().take(80).collect(), error))?;
                 let zone = TimeZone::get(&spec.zone).map_err(|_| PlanError::Zone(spec.zone.clone()))?;
+                if expression.next_after(UNDER_CURRENT_RULES, &zone).is_none() {
+                    return Err(PlanError::Skipped(cron.clone(), spec.zone.clone()));
+                }
                 Recurrence::Cron(expression, zone)
             }
             (None, Some(every_ms)) => Recurrence::Every(millis("every_ms", every_ms, &Self::EVERY)?),
@@ -214,6 +224,23 @@ fn word<T: Copy>(column: &'static str, value: &str, words: &[(&str, T)]) -> Resu
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_expression_that_matches_only_a_skipped_hour_is_refused() {
+        let spec = |zone: &str| ScheduleSpec {
+            name: "s".into(),
+            job_type: "work".into(),
+            payload: "{}".into(),
+            cron: Some("* * 2-3/2 * 3 SUN#2".into()),
+            every_ms: None,
+            zone: zone.into(),
+            missed: "last".into(),
+            overlap: "allow".into(),
+            jitter_ms: 0,
+        };
+        assert!(matches!(Plan::of(&spec("America/New_York")), Err(PlanError::Skipped(..))));
+        assert!(Plan::of(&spec("Europe/Madrid")).is_ok());
+    }
 
     #[test]
     fn jitter_spreads_the_slots_the_same_way_everywhere() {

@@ -42,17 +42,24 @@ impl Recurrence {
     /// Returns the last `limit` occurrences from `first` to `now`, oldest first. `first` itself counts as an
     /// occurrence.
     pub(crate) fn latest(&self, first: Timestamp, now: Timestamp, limit: usize) -> Vec<Timestamp> {
-        // There may be years of occurrences, so start with a short window before `now` and widen it as needed.
-        let mut window = Duration::from_secs(limit as u64);
-        loop {
-            let start = first.max(now.before(window));
-            let mut occurrences = if start == first { vec![first] } else { Vec::new() };
-            occurrences.extend(self.after(start).take_while(|occurrence| *occurrence <= now));
-            if start == first || occurrences.len() >= limit {
-                return occurrences[occurrences.len().saturating_sub(limit)..].to_vec();
-            }
-            window = window.saturating_mul(10);
+        let due_after = |start| self.after(start).take_while(|occurrence| *occurrence <= now).take(limit);
+        let occurrences: Vec<Timestamp> = std::iter::once(first).chain(due_after(first)).collect();
+        if occurrences.len() <= limit {
+            return occurrences;
         }
+
+        // There may be millions of occurrences, so bisect for the latest start that `limit` of them follow.
+        let mut early = first.as_millis();
+        let mut late = now.as_millis();
+        while late - early > 1 {
+            let middle = early.midpoint(late);
+            if due_after(Timestamp::from_millis(middle)).count() == limit {
+                early = middle;
+            } else {
+                late = middle;
+            }
+        }
+        due_after(Timestamp::from_millis(early)).collect()
     }
 }
 
@@ -100,6 +107,8 @@ mod tests {
         assert_eq!(latest, ["2026-12-01T02:31:05Z", "2026-12-01T02:31:06Z", "2026-12-01T02:31:07Z"].map(at));
         assert_eq!(cron("0 0 1 12 *").latest(first, now, 100).len(), 21);
         assert_eq!(cron("0 0 1 12 *").latest(first, now, 100)[0], first);
+        let last_january = cron("* * * * 1 *").latest(first, now, 2);
+        assert_eq!(last_january, ["2026-01-31T23:59:58Z", "2026-01-31T23:59:59Z"].map(at));
         assert_eq!(seconds.latest(now, now, 100), [now]);
     }
 }
