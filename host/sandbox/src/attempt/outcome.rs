@@ -41,8 +41,8 @@ pub struct AttemptReport {
     pub outcome: GuestOutcome,
     /// The wall-clock time since the guest started.
     pub duration: Duration,
-    /// The fuel used. `None` if fuel isn't metered, or if the guest was interrupted mid-computation, which leaves it
-    /// unknown.
+    /// The fuel used. `None` if fuel isn't metered. If the guest was interrupted or trapped while it was computing,
+    /// this may be up to ten million too low.
     pub fuel: Option<u64>,
     /// The peak of what counts against [`Limits::memory`], in bytes.
     pub peak_memory: u64,
@@ -150,12 +150,6 @@ impl Interrupt {
                 "{doing} took longer than `timeout`; the file system may be unresponsive"
             )),
         }
-    }
-
-    /// Whether `error` interrupted a guest while it was executing WebAssembly. The remaining fuel is in a register at
-    /// that moment, so it can't be read.
-    pub(crate) fn hit_computation(error: &wasmtime::Error) -> bool {
-        error.is::<Self>() && error.is::<WasmBacktrace>()
     }
 }
 

@@ -41,6 +41,11 @@ const TMP_REMOVAL: Duration = Duration::from_millis(500);
 /// `memory.copy` can't be interrupted, and takes seconds on gigabytes.
 const LARGE_MEMORY: usize = 256 << 20;
 
+/// A guest gets its fuel in portions of this size. Compiled code keeps the count in a register, and stores it only at
+/// calls and when a portion is used up. This is therefore the most that goes uncounted if a guest is interrupted, or
+/// traps, in a loop without calls.
+const FUEL_PORTION: u64 = 10_000_000;
+
 const UNFINISHED_WORK: &str = "the handler has returned, but work that it had started was still running at the time \
                                limit, and was stopped; await whatever the job needs";
 
@@ -225,7 +230,8 @@ async fn wait_for_slot<'a>(plugin: &'a Plugin, handle: &AttemptHandle) -> Option
 fn start_metering(plugin: &Plugin, store: &mut Store<Host>) {
     if plugin.metering() == Metering::Fuel {
         let fuel = store.data().attempt.limits.fuel;
-        // Setting fuel fails only on an engine that doesn't count fuel, which the condition rules out.
+        // Both calls fail only on an engine that doesn't count fuel, which the condition rules out.
+        _ = store.fuel_async_yield_interval(Some(FUEL_PORTION));
         _ = store.set_fuel(fuel.unwrap_or(u64::MAX));
     }
     store.set_epoch_deadline(1);
@@ -242,8 +248,7 @@ fn report(
 ) -> AttemptReport {
     let host = store.data();
     let Attempt { limits, output, follow_ups, denials, http, .. } = &host.attempt;
-    let is_fuel_known = !result.as_ref().is_err_and(Interrupt::hit_computation);
-    let fuel = if is_fuel_known { fuel_used(store, limits) } else { None };
+    let fuel = fuel_used(store, limits);
 
     let kind = plugin.kind();
     let job_type = follow_ups.job_type();

@@ -29,7 +29,7 @@ async fn a_loop_with_metered_fuel_is_stopped_at_its_time_limit() {
     let plugin = super::support::guest("spin", Metering::Fuel);
     let (report, _) = Run::of(plugin, "{}").timeout(LIMIT).beside_a_neighbour().await;
     assert_timed_out(&report.outcome, "at spin");
-    assert_eq!(report.fuel, None);
+    assert!(report.fuel.is_some());
 }
 
 #[test]
