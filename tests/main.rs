@@ -12,6 +12,7 @@ mod isolation;
 mod project;
 mod scripts;
 mod server;
+mod tenants;
 mod tidy;
 
 use jobq_harness::Backend::{self, Postgres, Sqlite};
@@ -30,6 +31,7 @@ const BACKENDS: &[(&str, &[Backend])] = &[
     ("server::work", &[Sqlite, Postgres]),
     ("server::work_steps", &[Sqlite, Postgres]),
     ("server::wrong_clock", &[Postgres]),
+    ("tenants::erasure", &[Sqlite, Postgres]),
 ];
 
 /// The modules that run on SQLite, and as slow tests on PostgreSQL, where the queue's suite covers their operations.
@@ -70,6 +72,8 @@ const SLOW_ON_POSTGRES: &[&str] = &[
     "server::work_crashes",
     "server::work_waits",
     "server::writes",
+    "tenants::limits",
+    "tenants::management",
 ];
 
 fn main() -> std::process::ExitCode {

@@ -165,10 +165,11 @@ fn a_deleted_type_keeps_its_place_while_its_jobs_wait_for_a_parent() {
 #[test]
 fn a_limit_that_needs_a_restart_is_refused_until_then() {
     let served = start("");
-    for (key, value) in [("memory", "'1GiB'"), ("max_table_elements", "2000000")] {
+    for (key, value) in [("memory", json!("1GiB")), ("max_table_elements", json!(2_000_000))] {
         served.project.configure(&settings(&format!("{key} = {value}")));
         served.project.reload();
-        served.try_deploy("acme.a", &returning("1")).refusal(409, "wrong_state", &[key, "restarts"]);
+        let deployment = with(returning("1"), "settings", json!({ key: value }));
+        served.try_deploy("acme.a", &deployment).refusal(409, "wrong_state", &[key, "restarts"]);
     }
 }
 
@@ -254,8 +255,9 @@ fn a_ceiling_whose_memory_needs_a_restart_takes_no_deployment_that_would_run_out
     let served = start("");
     served.project.configure(&settings("memory = '1GiB'"));
     assert!(served.project.reload().stdout.contains("restart"));
-    served.try_deploy("acme.a", &returning("1")).refusal(409, "wrong_state", &["memory", "restart"]);
-    served.deploy("acme.a", &with(returning("1"), "settings", json!({ "memory": "64MiB" })));
+    let large = with(returning("1"), "settings", json!({ "memory": "1GiB" }));
+    served.try_deploy("acme.a", &large).refusal(409, "wrong_state", &["memory", "restart"]);
+    served.deploy("acme.a", &returning("1"));
 }
 
 #[test]

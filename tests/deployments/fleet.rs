@@ -11,12 +11,13 @@ use super::versions::marked;
 use crate::project::TestProject;
 use crate::server::client::Served;
 
-const CEILING: &str = "max_attempts = 100\nbackoff = { base = '0s', max = '0s' }";
+const RETRIES: &str = "max_attempts = 100\nbackoff = { base = '0s', max = '0s' }\n";
 
 /// Starts a daemon with a directory of its own, on the queue of `first`.
 fn join(first: &TestProject, more_settings: &str) -> Served {
     let queue = format!("[queue]\ndatabase = {:?}\n", first.path("jobq.db").display().to_string());
-    serve(TestProject::at(first.server.clone(), &[&queue, more_settings, &settings(CEILING)].concat()), KEY)
+    let settings = settings("").replace("max_attempts = 1\n", RETRIES);
+    serve(TestProject::at(first.server.clone(), &[&queue, more_settings, &settings].concat()), KEY)
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::project::{CommandOutput, TestProject};
 use crate::scripts::compile_engine;
 use crate::server::client::{Response, Served, token};
 
-pub(super) const KEY: &str = "1111111111111111111111111111111111111111111111111111111111111111";
+pub(crate) const KEY: &str = "1111111111111111111111111111111111111111111111111111111111111111";
 
 /// Returns the settings. `ceiling` continues the table `[jobs."acme.*"]`.
 pub(super) fn settings(ceiling: &str) -> String {
@@ -36,19 +36,19 @@ pub(crate) fn start(ceiling: &str) -> Served {
 }
 
 /// Starts a daemon whose `JOBQ_SECRET_KEY` is `key`.
-pub(super) fn serve(project: TestProject, key: &str) -> Served {
+pub(crate) fn serve(project: TestProject, key: &str) -> Served {
     compile_engine();
     let daemon = project.daemon_with(&[("JOBQ_SERVER__LISTEN", "127.0.0.1:0"), ("JOBQ_SECRET_KEY", key)]);
     Served::by(project, daemon)
 }
 
 /// Returns a deployment whose handler returns `expression`.
-pub(super) fn returning(expression: &str) -> Value {
+pub(crate) fn returning(expression: &str) -> Value {
     json!({ "language": "js", "source": format!("export const handle = async (payload, job) => {expression}\n") })
 }
 
 /// Returns a deployment of a test guest.
-pub(super) fn wasm(name: &str) -> Value {
+pub(crate) fn wasm(name: &str) -> Value {
     json!({ "language": "wasm", "source_base64": STANDARD.encode(fs::read(guest(name)).unwrap()) })
 }
 
@@ -72,7 +72,7 @@ impl Served {
     }
 
     #[track_caller]
-    pub(super) fn read(&self, token: &str, path: &str) -> Value {
+    pub(crate) fn read(&self, token: &str, path: &str) -> Value {
         let response = self.send_as(token, "GET", path, "");
         assert_eq!(response.status, 200, "{path}: {response:?}");
         response.json()

@@ -1114,7 +1114,8 @@ export interface components {
             } | null;
             /**
              * @description The keys of `[jobs.NAME]`, such as `{"timeout": "5s"}`. They replace all previous settings, and an omitted key
-             *     has the value of the ceiling. A request that omits both this field and the code keeps the deployed settings.
+             *     has its default, capped by the ceiling. An omitted grant is the ceiling's. A request that omits both this field
+             *     and the code keeps the deployed settings.
              */
             settings?: {
                 [key: string]: unknown;
@@ -1709,6 +1710,37 @@ export interface components {
             /** @description The steps, in the order in which they first began. */
             steps: components["schemas"]["StepValue"][];
         };
+        /** @description A customer that owns the job types under its name. */
+        Tenant: {
+            /** @description When it was created. */
+            created_at: components["schemas"]["Instant"];
+            /** @description Whether its erasure has begun. */
+            erasing: boolean;
+            /** @description Its name. The tenant `acme` owns the types that match `acme.*`. */
+            name: string;
+            /** @description The name of its plan. */
+            plan: string;
+            /** @description What in this daemon's settings keeps it from working, such as a missing plan; otherwise `null`. */
+            problem: string | null;
+            /** @description Whether an operator has suspended it. */
+            suspended: boolean;
+            /** @description Its token, if this request has created one; otherwise `null`. It can't be read again. */
+            token: string | null;
+        };
+        /** @description What to set. An omitted field keeps its value. */
+        TenantFields: {
+            /** @description The name of a `[plans.NAME]` table in the settings. A new tenant needs one. */
+            plan?: string | null;
+            /** @description Whether the tenant is suspended. A new tenant isn't by default. */
+            suspended?: boolean | null;
+        };
+        /** @description A page of tenants, sorted by name. */
+        TenantPage: {
+            /** @description The `cursor` for the next page; `null` on the last page. */
+            next: string | null;
+            /** @description One entry per tenant. */
+            tenants: components["schemas"]["Tenant"][];
+        };
         /** @description The job counts of one type. */
         TypeCounts: {
             /**
@@ -2223,6 +2255,9 @@ export type StatusCount = components['schemas']['StatusCount'];
 export type Step = components['schemas']['Step'];
 export type StepValue = components['schemas']['StepValue'];
 export type StepValues = components['schemas']['StepValues'];
+export type Tenant = components['schemas']['Tenant'];
+export type TenantFields = components['schemas']['TenantFields'];
+export type TenantPage = components['schemas']['TenantPage'];
 export type TypeCounts = components['schemas']['TypeCounts'];
 export type TypeRow = components['schemas']['TypeRow'];
 export type Types = components['schemas']['Types'];

@@ -26,7 +26,14 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     // Act as a worker, without a pool: claim jobs, then complete or fail each one under its lease.
     let wants = vec![Want { job_type, slots: 5, ahead: 0 }];
     let lease = Duration::from_secs(15);
-    let claim = Claim { wants, slots: 5, lease, rules: Default::default(), worker: WorkerName::new("manual") };
+    let claim = Claim {
+        wants,
+        slots: 5,
+        turns: Default::default(),
+        lease,
+        rules: Default::default(),
+        worker: WorkerName::new("manual"),
+    };
     for job in store.claim(claim).await?.jobs {
         let receipt = Receipt::of(&job, Duration::from_millis(3));
         if job.payload.as_deref() == Ok("3") {

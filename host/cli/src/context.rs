@@ -135,9 +135,21 @@ impl Context {
 
     /// Opens the queue for a command that only reads. Falls back to read-only mode if the user may not write to it.
     pub(crate) fn open_to_read(&self, settings: &Settings) -> anyhow::Result<Arc<dyn Store>> {
+        self.read_tenants(settings);
         match self.try_open(settings, OpenMode::Existing) {
             Err(OpenError::ReadOnly(_)) => self.open(settings, OpenMode::ReadOnly),
             opened => opened.map_err(|error| explain(error, settings)),
+        }
+    }
+
+    /// Reads the queue's tenants into `settings`, if those have plans. A queue that can't be opened or read has none:
+    /// the caller reports that when it needs the queue.
+    pub(crate) fn read_tenants(&self, settings: &Settings) {
+        let job_types = &settings.worker.job_types;
+        if !job_types.plans.is_empty()
+            && let Ok(store) = self.try_open(settings, OpenMode::ReadOnly)
+        {
+            _ = self.block_on(async { Ok(job_types.tenants.refresh(&*store).await?) });
         }
     }
 

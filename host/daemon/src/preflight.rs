@@ -95,7 +95,7 @@ pub fn log_warnings(settings: &Settings) {
         tracing::warn!("{message}; {help}");
     }
     let job_types = &settings.worker.job_types;
-    if !settings.plugins.dir.is_dir() && job_types.ceilings.is_empty() && job_types.external().next().is_none() {
+    if !settings.plugins.dir.is_dir() && !job_types.has_ceilings() && job_types.external().next().is_none() {
         tracing::warn!("there is no plugin directory `{}` yet", settings.plugins.dir.display());
     }
     for (_, message) in unused_plugins(settings).into_iter().chain(missing_directories(settings)) {

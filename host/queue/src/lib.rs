@@ -51,6 +51,7 @@ pub use self::model::stats::histogram::Histogram;
 pub use self::model::stats::storage::{Storage, WriteTimes};
 pub use self::model::stats::usage::Usage;
 pub use self::model::step::{DropSteps, NextTry, StepBegin, StepFail, StepFinish, StepRecord, StepWrite, StoredStep};
+pub use self::model::tenant::{NewTenant, Tenant, TenantChanges, TenantCreation, TenantUpdate, requiring_tenants};
 pub use self::model::value::digest::Digest;
 pub use self::model::value::id::{Id, JobRef, ParseIdError};
 pub use self::model::value::job_type::{JobType, TypeError};
@@ -58,6 +59,7 @@ pub use self::model::value::key::{Group, GroupError, Key, KeyError};
 pub use self::model::value::payload::{Payload, PayloadError};
 pub use self::model::value::table_name::{TableName, TableNameError};
 pub use self::model::value::tags::{TagError, Tags};
+pub use self::model::value::tenant_name::{TenantName, TenantNameError};
 pub use self::model::value::timestamp::Timestamp;
 pub use self::model::value::trace_parent::{TraceParent, TraceParentError};
 pub use self::model::value::type_pattern::{PatternError, TypePattern, TypeSet};
@@ -74,6 +76,7 @@ pub use self::policy::limits::{Quota, Rate, TypeLimits};
 pub use self::policy::retry::{Backoff, Next, OutcomePolicy, RetryPolicies, RetryPolicy, Tries, snooze_delay};
 pub use self::policy::state::{CancelledBy, Event, Outcome, Status};
 pub use self::policy::suspicion::Crashes;
+pub use self::policy::turns::{Turn, Turns};
 #[cfg(feature = "postgres")]
 pub use self::postgres::PostgresOptions;
 pub use self::sqlite::files::owner::UnownedFile;
@@ -96,8 +99,11 @@ pub use self::store::results::{
     BulkResult, Cancelled, ChangeCursor, Deleted, Enqueued, Expired, Rescued, Resolved, Retried, Selected,
 };
 pub use self::store::scheduler::Scheduler;
+pub use self::store::tenants::Tenants;
 
 /// The store traits, for calling their methods on a concrete backend: `use jobq_queue::prelude::*`.
 pub mod prelude {
-    pub use crate::{Admin, Deployments, Executor, Fleet, Inspector, Maintenance, Monitor, Producer, Scheduler, Store};
+    pub use crate::{
+        Admin, Deployments, Executor, Fleet, Inspector, Maintenance, Monitor, Producer, Scheduler, Store, Tenants,
+    };
 }

@@ -23,6 +23,7 @@ mod schedule;
 mod simulation;
 mod state;
 mod telemetry;
+mod tenants;
 
 pub use self::attempt::end::{AttemptEnd, decide};
 pub use self::attempt::step_retry::FailedTry;
@@ -52,3 +53,5 @@ pub use self::state::is_on_this_host;
 pub use self::state::reloads::Reloads;
 pub use self::telemetry::events::{EndedAttempt, FailedAttempt, Failures};
 pub use self::telemetry::spans::{AttemptSpan, AttemptTracer};
+pub use self::tenants::directory::TenantDirectory;
+pub use self::tenants::standing::Suspension;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use jobq_queue::{
@@ -10,6 +10,11 @@ use jobq_queue::{
     TypeLimits, TypePattern, TypeRules, TypeSet, attempt_timeout,
 };
 use jobq_sandbox::{Command, Grants, Limits};
+
+use crate::TenantDirectory;
+
+/// The ceiling of a tenant whose plan isn't in the settings. It grants nothing, and such a tenant is suspended anyway.
+static NO_PLAN: LazyLock<Ceiling> = LazyLock::new(Ceiling::default);
 
 /// The settings of a pool.
 #[derive(Clone, Debug, PartialEq)]
@@ -65,7 +70,8 @@ impl WorkerOptions {
     /// Returns whether this daemon may run jobs of `job_type`.
     pub fn runs(&self, job_type: &str) -> bool {
         let options = self.job_types.of(job_type);
-        self.types.includes(job_type) && !options.is_external && !options.is_out_of_service
+        let is_in_service = !options.is_out_of_service && self.job_types.suspension_of(job_type).is_none();
+        self.types.includes(job_type) && !options.is_external && is_in_service
     }
 }
 
@@ -130,6 +136,11 @@ pub struct JobTypes {
     pub by_type: BTreeMap<JobType, Arc<JobTypeOptions>>,
     /// The ceiling of each pattern. The longest one that matches applies to a type that isn't in `by_type`.
     pub ceilings: Arc<BTreeMap<TypePattern, Ceiling>>,
+    /// The ceiling of each plan, which applies to the types of its tenants instead of any pattern's. Its grants still
+    /// name those types as `self.*`.
+    pub plans: Arc<BTreeMap<String, Ceiling>>,
+    /// The tenants of the queue. A pool keeps those that it was started with current.
+    pub tenants: TenantDirectory,
     /// For an attempt of a deployed type, that type and the options of the version that runs.
     pub deployed: Option<(JobType, Arc<JobTypeOptions>)>,
     /// The maximum payload size of a follow-up, in bytes. Default 1 MiB.
@@ -144,6 +155,8 @@ impl Default for JobTypes {
             default: Arc::default(),
             by_type: BTreeMap::new(),
             ceilings: Arc::default(),
+            plans: Arc::default(),
+            tenants: TenantDirectory::default(),
             deployed: None,
             max_payload: 1 << 20,
             completed_kept: None,
@@ -165,10 +178,24 @@ impl JobTypes {
         }
     }
 
-    /// Returns the pattern that applies to `job_type`, and its ceiling. A type with options of its own has none.
-    pub fn ceiling_of(&self, job_type: &str) -> Option<(&TypePattern, &Ceiling)> {
-        let found = TypePattern::longest_in(&self.ceilings, job_type)?;
-        if self.by_type.contains_key(job_type) { None } else { Some(found) }
+    /// Returns the pattern that applies to `job_type`, and its ceiling. For a tenant's type, these are the tenant's
+    /// pattern and plan. A type with options of its own has none.
+    pub fn ceiling_of(&self, job_type: &str) -> Option<(TypePattern, &Ceiling)> {
+        if let Some(tenant) = self.tenant_of(job_type) {
+            return Some((tenant.name.types(), self.plans.get(&tenant.plan).unwrap_or(&NO_PLAN)));
+        }
+        let (pattern, ceiling) = TypePattern::longest_in(&self.ceilings, job_type)?;
+        if self.by_type.contains_key(job_type) { None } else { Some((pattern.clone(), ceiling)) }
+    }
+
+    /// Returns the ceilings of all patterns and plans.
+    pub fn all_ceilings(&self) -> impl Iterator<Item = &Ceiling> {
+        self.ceilings.values().chain(self.plans.values())
+    }
+
+    /// Returns whether there is a pattern or a plan under which types can be deployed.
+    pub fn has_ceilings(&self) -> bool {
+        self.all_ceilings().next().is_some()
     }
 
     /// Returns the types handled by external workers.
@@ -210,12 +237,13 @@ impl JobTypes {
     }
 }
 
-/// The defaults and upper bounds for the job types that match a pattern. The counts include every type whose name
-/// matches, even if a longer pattern applies to it.
+/// The upper bounds for the job types that match a pattern, or for those of each tenant that has a plan. The counts
+/// include every type whose name matches, even if a longer pattern applies to it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Ceiling {
     /// The options of each type, which a deployment may only lower. Their
-    /// [`concurrency`](JobTypeOptions::concurrency) also limits all of the types together.
+    /// [`concurrency`](JobTypeOptions::concurrency) also limits all of the types together, and so do a plan's
+    /// [`queue_limits`](JobTypeOptions::queue_limits), apart from those for groups.
     pub options: Arc<JobTypeOptions>,
     /// The maximum number of deployed types. Default 100.
     pub max_types: u64,
@@ -225,11 +253,21 @@ pub struct Ceiling {
     pub max_pending: u64,
     /// The maximum size of a deployment's code, in bytes. Default 64 MiB.
     pub max_code: usize,
+    /// Whether a deployment may be WebAssembly, as opposed to a script. Default: no, but the settings always allow it
+    /// under a pattern.
+    pub allows_wasm: bool,
 }
 
 impl Default for Ceiling {
     fn default() -> Self {
-        Self { options: Arc::default(), max_types: 100, max_schedules: 100, max_pending: 100_000, max_code: 64 << 20 }
+        Self {
+            options: Arc::default(),
+            max_types: 100,
+            max_schedules: 100,
+            max_pending: 100_000,
+            max_code: 64 << 20,
+            allows_wasm: false,
+        }
     }
 }
 

@@ -5,20 +5,28 @@ use std::ops::Bound;
 
 use jobq_queue::policy::limits::Gate;
 use jobq_queue::policy::round_robin::RoundRobin;
-use jobq_queue::{AttemptRules, Claim, Claimed, Claims, Exhausted, JobType, Lease, Status, Timestamp, Want};
+use jobq_queue::{AttemptRules, Claim, Claimed, Claims, Exhausted, JobType, Lease, Status, Timestamp, Turns, Want};
 
 use crate::gates::GroupsOfType;
 use crate::indexes::ClaimPosition;
 use crate::table::Table;
 
 impl Table {
-    /// Leases due jobs, ordered by priority, then due time, then insertion.
+    /// Leases due jobs, ordered by priority, then the turns of tenants, then due time, then insertion.
     pub fn claim(&mut self, claim: &Claim, now: Timestamp) -> Claims {
         self.follow_clock(now);
         self.resolve_dependencies(now);
         let mut types: Vec<TypeClaim> = Vec::with_capacity(claim.wants.len());
         let mut reply = Claims::default();
+        let mut turns = self.restricted_turns(claim, now);
         for want in claim.wants.iter().filter(|want| want.is_open(claim.slots)) {
+            if self.paused_until(want.job_type.as_str(), now).is_none()
+                && let Some((name, turn)) = turns.of(want.job_type.as_str())
+                && let Gate::Closed(until) = self.tenant_gate(name, turn.quota, now)
+            {
+                reply.exhausted.push(closed_until(&want.job_type, until, now, until.is_some()));
+                continue;
+            }
             let is_repeated = types.iter().any(|found| found.want.job_type == want.job_type);
             if !is_repeated && let Some(found) = self.open(want, claim.slots, now, &mut reply) {
                 types.push(found);
@@ -26,11 +34,15 @@ impl Table {
         }
 
         let mut free = claim.slots;
-        while let Some((found, position)) = next(&mut types, free) {
+        while let Some((found, position)) = next(&mut types, &turns, free) {
             if let Some(claimed) = self.lease(position, &found.want, claim, now) {
                 reply.jobs.push(claimed);
             }
             self.count_start(position.job, now);
+            if let Some((name, turn)) = turns.of(found.want.job_type.as_str()) {
+                self.count_tenant_start(name, turn.quota, now);
+            }
+            turns.take(found.want.job_type.as_str());
             found.take(position, &mut free);
             if found.want.slots > 0 || found.want.ahead > 0 {
                 found.advance(self, now);
@@ -222,7 +234,15 @@ fn groups<'t>(table: &'t Table, job_type: &'t JobType) -> GroupsOfType<'t> {
 }
 
 /// Returns the next job to lease, and its type. Only types that may take a job with `free` slots left are considered.
-fn next(types: &mut [TypeClaim], free: usize) -> Option<(&mut TypeClaim, ClaimPosition)> {
-    let open = types.iter_mut().filter(|found| found.want.is_open(free));
-    open.filter_map(|found| found.first().map(|position| (found, position))).min_by_key(|(_, position)| *position)
+fn next<'t>(types: &'t mut [TypeClaim], turns: &Turns, free: usize) -> Option<(&'t mut TypeClaim, ClaimPosition)> {
+    let mut candidates = Vec::new();
+    for found in types.iter_mut().filter(|found| found.want.is_open(free)) {
+        if let Some(position) = found.first()
+            && let Some(place) = turns.place(found.want.job_type.as_str(), position.priority())
+        {
+            candidates.push(((place, position), found));
+        }
+    }
+    let ((_, position), found) = candidates.into_iter().min_by_key(|(rank, _)| *rank)?;
+    Some((found, position))
 }

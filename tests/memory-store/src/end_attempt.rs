@@ -23,7 +23,7 @@ impl Table {
         follow_ups: Vec<NewJob>,
         now: Timestamp,
     ) -> Result<AttemptWrite, StoreError> {
-        self.complete_cancelled(&receipt, now);
+        self.add_late_receipt(&receipt, now);
         if self.held(&receipt.lease).is_none() {
             return Ok(AttemptWrite::LeaseLost);
         }
@@ -61,7 +61,7 @@ impl Table {
 
     /// Records a failed attempt. The job becomes failed if it will be retried, and dead otherwise.
     pub fn fail(&mut self, receipt: Receipt, failure: AttemptFailure, now: Timestamp) -> AttemptWrite {
-        self.complete_cancelled(&receipt, now);
+        self.add_late_receipt(&receipt, now);
         let AttemptFailure { outcome, error, next } = failure;
         self.count_end(&receipt, outcome, now);
         let lease = receipt.lease.clone();
@@ -80,7 +80,7 @@ impl Table {
 
     /// Makes a running job pending again, due after `delay`. The attempt doesn't count towards the job's limit.
     pub fn snooze(&mut self, receipt: Receipt, delay: Duration, now: Timestamp) -> AttemptWrite {
-        self.complete_cancelled(&receipt, now);
+        self.add_late_receipt(&receipt, now);
         self.count_end(&receipt, Outcome::Snoozed, now);
         let skips_delay = self.skips_snooze(receipt.lease.job);
         let lease = receipt.lease.clone();
@@ -110,7 +110,7 @@ impl Table {
     }
 
     fn requeue_with(&mut self, receipt: Receipt, error: Option<String>, now: Timestamp) -> AttemptWrite {
-        self.complete_cancelled(&receipt, now);
+        self.add_late_receipt(&receipt, now);
         self.count_end(&receipt, Outcome::Requeued, now);
         let lease = receipt.lease.clone();
         let holds = self.change_held(&lease, |row| {
@@ -129,14 +129,20 @@ impl Table {
     }
 
     /// If the job was cancelled while its guest ran, adds the guest's resource usage and last log lines to that
-    /// attempt.
-    fn complete_cancelled(&mut self, receipt: &Receipt, now: Timestamp) {
-        if let Some(row) = self.rows.get_mut(&receipt.lease.job)
-            && row.holds(&receipt.lease)
-            && row.job.status == Status::Cancelled
-            && row.history.complete_cancelled(receipt, now)
-        {
-            self.activity.add_cancelled(receipt, now);
+    /// attempt. What a plugin has consumed is counted however its lease has ended.
+    fn add_late_receipt(&mut self, receipt: &Receipt, now: Timestamp) {
+        if self.held(&receipt.lease).is_some() {
+            return;
+        }
+        let was_cancelled = self.rows.get_mut(&receipt.lease.job).is_some_and(|row| {
+            row.holds(&receipt.lease)
+                && row.job.status == Status::Cancelled
+                && row.history.complete_cancelled(receipt, now)
+        });
+        let row = self.rows.get(&receipt.lease.job);
+        let is_repeated = row.is_some_and(|row| row.history.has_receipt(receipt.lease.token));
+        if was_cancelled || (receipt.digest.is_some() && !is_repeated) {
+            self.activity.add_late(receipt, now);
         }
     }
 

@@ -86,6 +86,11 @@ impl History {
         true
     }
 
+    /// Returns whether a plugin's receipt has been recorded for the attempt with this fencing token.
+    pub(crate) fn has_receipt(&self, token: i64) -> bool {
+        self.attempts.iter().any(|entry| entry.lease == token && entry.digest.is_some())
+    }
+
     /// Returns the attempts as they are read, with `denied` derived from the log.
     pub(crate) fn shown_attempts(&self) -> Vec<AttemptRecord> {
         let is_denied =

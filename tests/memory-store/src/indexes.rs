@@ -30,6 +30,10 @@ impl ClaimPosition {
         Self { inverse_priority, scheduled_at: head.scheduled_at, job: head.job }
     }
 
+    pub(crate) fn priority(self) -> i64 {
+        -i64::from(self.inverse_priority)
+    }
+
     /// Returns a position that sorts after all jobs with this priority.
     pub(crate) fn end_of_priority(self) -> Self {
         let scheduled_at = Timestamp::from_millis(i64::MAX);

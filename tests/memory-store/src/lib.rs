@@ -33,6 +33,7 @@ mod signals;
 mod steps;
 mod store;
 mod table;
+mod tenants;
 mod types;
 mod versions;
 mod waits;

@@ -5,18 +5,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use jobq_queue::policy::limits::Gate;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptPage, AttemptWrite, BulkResult, Cancelled, Cascade, ChangeCursor, Claim,
     Claims, Counts, CrashRecorder, Daemon, DaemonRequests, Deleted, Delivery, Dependency, Deployed, DeployedVersion,
     Deployment, Deployments, Digest, DropSteps, DueSchedules, Edit, Edited, Enqueued, Executor, Expired,
     ExternalAttempt, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType,
     KeyedResponse, Lease, LeaseState, Lifetime, LogCursor, LogPage, LongPoll, Maintenance, ManualChange, Monitor,
-    NewDeployment, NewJob, NewSchedule, Obstacle, Outlook, Overview, Page, Pause, PauseScope, Payload,
-    PendingHookEvents, Producer, Progress, Pruned, Receipt, Recipient, Relatives, RequestKey, Rescued, Resolved,
+    NewDeployment, NewJob, NewSchedule, NewTenant, Obstacle, Outlook, Overview, Page, Pause, PauseScope, Payload,
+    PendingHookEvents, Producer, Progress, Pruned, Quota, Receipt, Recipient, Relatives, RequestKey, Rescued, Resolved,
     RetentionByType, Retried, RetryPolicies, RunningAttempt, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec,
     Scheduler, Schedules, Selected, Signal, StaleLease, Status, StepBegin, StepFail, StepFinish, StepRecord, StepWait,
-    StepWrite, Store, StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypePattern, TypeSet,
-    TypeStates, Usage, VersionRecord, WaitReply, WaitingTypes, Waits, WorkerName,
+    StepWrite, Store, StoreError, StoredStep, Tenant, TenantChanges, TenantCreation, TenantName, TenantUpdate, Tenants,
+    Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypePattern, TypeSet, TypeStates, Usage, VersionRecord,
+    WaitReply, WaitingTypes, Waits, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -135,10 +137,12 @@ impl State {
 #[async_trait]
 impl Producer for MemoryStore {
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
+        self.lock().table.tenants.require()?;
         self.write(|state, now| state.enqueue(jobs, now))?
     }
 
     async fn enqueue_once(&self, request: RequestKey, jobs: Vec<NewJob>) -> Result<KeyedResponse, StoreError> {
+        self.lock().table.tenants.require()?;
         self.write(|state, now| {
             if let Some(response) = state.requests.find(request) {
                 return Ok(response);
@@ -469,6 +473,7 @@ impl Admin for MemoryStore {
         length: Option<Duration>,
         reason: Option<String>,
     ) -> Result<Pause, StoreError> {
+        self.lock().table.tenants.require()?;
         self.write(|state, now| state.table.pause(&scope, length, reason.as_deref(), now))
     }
 
@@ -507,6 +512,7 @@ impl Scheduler for MemoryStore {
     }
 
     async fn put_schedule(&self, schedule: NewSchedule) -> Result<Result<bool, ScheduleRefusal>, StoreError> {
+        self.lock().table.tenants.require()?;
         self.write(|state, now| state.table.put_schedule(schedule, &state.daemons.running(now)))
     }
 
@@ -574,6 +580,7 @@ impl Maintenance for MemoryStore {
     }
 
     async fn set_limits(&self, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError> {
+        self.lock().table.tenants.require()?;
         self.write(|state, now| {
             state.table.set_limits(&limits, now);
             state.daemons.revise_shared_settings();
@@ -650,6 +657,7 @@ impl Fleet for MemoryStore {
 #[async_trait]
 impl Deployments for MemoryStore {
     async fn deploy(&self, deployment: NewDeployment) -> Result<Deployed, StoreError> {
+        self.lock().table.tenants.require()?;
         self.write(|state, now| {
             let job_type = deployment.job_type.clone();
             let deployed = state.table.deploy(deployment, now);
@@ -682,6 +690,34 @@ impl Deployments for MemoryStore {
 
     async fn deployed_code(&self, job_type: JobType, digest: Digest) -> Result<Option<Vec<u8>>, StoreError> {
         self.with_state(|state, _| state.table.deployed_code(&job_type, digest))
+    }
+}
+
+#[async_trait]
+impl Tenants for MemoryStore {
+    async fn create_tenant(&self, tenant: NewTenant) -> Result<TenantCreation, StoreError> {
+        self.write(|state, now| state.table.create_tenant(tenant, now))
+    }
+
+    async fn update_tenant(&self, name: TenantName, update: TenantUpdate) -> Result<Option<Tenant>, StoreError> {
+        self.write(|state, _| state.table.tenants.update(&name, update))
+    }
+
+    async fn tenant_changes(&self, revision: u64) -> Result<TenantChanges, StoreError> {
+        self.with_state(|state, _| state.table.tenants.changes(revision))
+    }
+
+    async fn tenant_gates(
+        &self,
+        quotas: BTreeMap<TenantName, Quota>,
+    ) -> Result<BTreeMap<TenantName, Gate>, StoreError> {
+        self.with_state(|state, now| {
+            quotas.iter().map(|(name, quota)| (name.clone(), state.table.tenant_gate(name, *quota, now))).collect()
+        })
+    }
+
+    async fn finish_erasure(&self, name: TenantName) -> Result<(), StoreError> {
+        self.write(|state, now| state.table.finish_erasure(&name, now))
     }
 }
 

@@ -13,6 +13,7 @@ use crate::dependencies::Dependencies;
 use crate::history::Row;
 use crate::incident_rows::Incidents;
 use crate::indexes::Indexes;
+use crate::tenants::TenantRows;
 
 /// The whole state of a queue, as a plain value.
 ///
@@ -46,6 +47,7 @@ pub struct Table {
     /// What was consumed in the periods of `activity` that have been merged into its catch-all period.
     pub(crate) old_usage: Vec<Usage>,
     pub(crate) incidents: Incidents,
+    pub(crate) tenants: TenantRows,
 }
 
 impl Table {
@@ -133,7 +135,7 @@ impl Table {
         }
         self.indexes.add(&row.job);
         if row.job.status != before && row.job.status == Status::Dead {
-            self.incidents.job_died(&row.job);
+            self.incidents.job_died(&row.job, &self.tenants);
         }
         // Children are only updated when their parent finishes or is revived, not when it is claimed or snoozed. The
         // databases do the same, and this must match because it decides which job of a cycle is cancelled.

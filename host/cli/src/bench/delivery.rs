@@ -103,7 +103,7 @@ impl Serialize for Delivery {
 mod tests {
     use std::time::Duration;
 
-    use jobq_queue::{AttemptFailure, Claim, Durability, Next, Outcome, Receipt, Want, WorkerName};
+    use jobq_queue::{AttemptFailure, Claim, Durability, Next, Outcome, Receipt, Turns, Want, WorkerName};
 
     use super::*;
     use crate::bench::pool;
@@ -117,6 +117,7 @@ mod tests {
         store.enqueue((0..3).map(|_| workload.job()).collect()).await.unwrap();
         let wants = vec![Want { job_type: workload.job_type.clone(), slots: 3, ahead: 0 }];
         let claim = Claim {
+            turns: Turns::default(),
             wants,
             slots: 3,
             lease: Duration::from_secs(60),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jobq_daemon::api::fleet::external::is_external;
 use jobq_daemon::config::Settings;
-use jobq_queue::{OpenMode, Retention, RetentionByType, Status, Store, StoreError};
+use jobq_queue::{OpenMode, Retention, RetentionByType, Status, Store, StoreError, TenantName};
 use jobq_sandbox::plugins::PluginTypes;
 
 use super::many;
@@ -71,7 +71,9 @@ impl Args {
 async fn retention_by_type(args: &Args, settings: &Settings, store: &dyn Store) -> anyhow::Result<RetentionByType> {
     let files = PluginTypes::read(&settings.plugins);
     let is_served = |name: &str| {
-        let has_handler = files.serving(name).is_ok() || settings.worker.job_types.ceilings.contains_key(name);
+        let job_types = &settings.worker.job_types;
+        let stands_for_tenants = name == TenantName::SELF && !job_types.plans.is_empty();
+        let has_handler = files.serving(name).is_ok() || job_types.ceilings.contains_key(name) || stands_for_tenants;
         (has_handler && settings.worker.types.includes(name)) || is_external(name, settings)
     };
     let mut lifetimes = store.lifetimes().await?;

@@ -132,6 +132,7 @@ fn parse_wait(text: &str) -> Result<Wait, Failure> {
 
 pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     let settings = context.settings_of_types()?;
+    context.read_tenants(&settings);
     if let Some(file) = &args.bulk {
         return bulk(file, &settings, args.force, context);
     }

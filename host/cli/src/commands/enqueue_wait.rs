@@ -41,7 +41,7 @@ pub(super) async fn await_end(
     format: Format,
 ) -> anyhow::Result<Code> {
     tokio::select! {
-        code = wait::await_end(store, vec![id.clone()], timeout, format) => code,
+        code = wait::await_end(store, vec![id.clone()], timeout, settings, format) => code,
         error = await_load_error(store, id, job_type, settings) => {
             let failure = Failure::new(Code::Problems, error?);
             Err(failure.hint(format!("the job stays in the queue, and runs once that is fixed: `jobq wait {id}`")).into())

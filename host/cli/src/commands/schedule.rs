@@ -231,6 +231,7 @@ fn render_text(rows: &[ScheduleObject], now: Timestamp) -> String {
 }
 
 fn enqueue_now(name: &str, settings: &Settings, context: &Context) -> anyhow::Result<Code> {
+    context.read_tenants(settings);
     let store = context.open(settings, OpenMode::Existing)?;
     let result = context.block_on(async { Ok(run_now(&*store, name, settings).await?) })?;
     if let Enqueued::Duplicate(id) = &result {

@@ -1,11 +1,9 @@
 //! `jobq token`: generates tokens for the HTTP API.
 
-use anyhow::anyhow;
+use jobq_daemon::api::token;
 use jobq_daemon::config::Role;
 use jobq_queue::TypePattern;
 use serde::Serialize;
-use sha2::{Digest, Sha256};
-use tokio_rustls::rustls::crypto::ring;
 
 use crate::context::Context;
 use crate::exit::{Code, Failure};
@@ -65,8 +63,8 @@ struct Token<'a> {
 pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> {
     let Command::New(NewArgs { name, roles, types }) = command;
     let types = if types.is_empty() { None } else { Some(types.as_slice()) };
-    let token = random()?;
-    let sha256 = hex::encode(Sha256::digest(&token));
+    let (token, digest) = token::generate()?;
+    let sha256 = digest.to_string();
     output::one(context.format(), &Token { name, token: &token, sha256: &sha256, roles, types }, || {
         let roles = list("roles", roles);
         let types = types.map(|types| list("types", types)).unwrap_or_default();
@@ -81,14 +79,6 @@ pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> 
 /// Returns a line of TOML that sets `key` to a list. The words must not need escaping.
 fn list(key: &str, words: &[String]) -> String {
     format!("{key} = [\"{}\"]\n", words.join("\", \""))
-}
-
-/// Generates 256 random bits, with a prefix that secret scanners can recognise.
-fn random() -> anyhow::Result<String> {
-    let mut bytes = [0; 32];
-    let random = ring::default_provider().secure_random;
-    random.fill(&mut bytes).map_err(|_| anyhow!("cannot get random bytes from the operating system"))?;
-    Ok(format!("jobq_{}", hex::encode(bytes)))
 }
 
 fn name(text: &str) -> Result<String, Failure> {

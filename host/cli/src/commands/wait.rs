@@ -9,6 +9,7 @@ use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job;
 use jobq_daemon::api::jobs::lookup::job_id;
 use jobq_daemon::api::jobs::waits::Suspension;
+use jobq_daemon::config::Settings;
 use jobq_queue::{ChangeCursor, Id, Job, Status, Store, Timestamp};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -71,7 +72,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
                 ids.push(id);
             }
         }
-        await_end(&*store, ids, args.timeout, context.format()).await
+        await_end(&*store, ids, args.timeout, &settings, context.format()).await
     })
 }
 
@@ -80,6 +81,7 @@ pub(crate) async fn await_end(
     store: &dyn Store,
     ids: Vec<Id>,
     limit: Option<Duration>,
+    settings: &Settings,
     format: Format,
 ) -> anyhow::Result<Code> {
     let mut printer = Printer { format, is_single_job: ids.len() == 1, ended: Vec::new(), code: Code::Ok };
@@ -108,7 +110,8 @@ pub(crate) async fn await_end(
         let Some(first) = unfinished.first() else { return printer.finish() };
         if first.status == Status::Pending {
             watch.wait = Suspension::read(store, &first.id).await?;
-            watch.service = Service::of(&first.job_type, &daemons::running(store).await?);
+            let running = daemons::running(store).await?;
+            watch.service = Service::of(daemons::report_name(&first.job_type, &running, settings), &running);
         }
         // A timeout or Ctrl-C takes effect only here, after one more read, so that a job that ended just in time isn't
         // reported as unfinished.

@@ -59,7 +59,8 @@ pub struct DeploymentFields {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source_base64: Option<String>,
     /// The keys of `[jobs.NAME]`, such as `{"timeout": "5s"}`. They replace all previous settings, and an omitted key
-    /// has the value of the ceiling. A request that omits both this field and the code keeps the deployed settings.
+    /// has its default, capped by the ceiling. An omitted grant is the ceiling's. A request that omits both this field
+    /// and the code keeps the deployed settings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Map<String, Value>>")]
     pub settings: Option<Box<RawValue>>,

@@ -12,5 +12,6 @@ pub mod jobs;
 pub mod new_schedule;
 pub mod schedules;
 pub mod status;
+pub mod token;
 
 pub use self::failure::{Code, Failure, RequestError};

@@ -138,7 +138,7 @@ pub(crate) async fn put(
         return Err(refused(&name, ScheduleRefusal::FromSettings, None).into());
     }
     let quota = match settings.worker.job_types.ceiling_of(&spec.job_type) {
-        Some((pattern, ceiling)) => Some(PatternQuota { pattern: pattern.clone(), max: ceiling.max_schedules }),
+        Some((pattern, ceiling)) => Some(PatternQuota { pattern, max: ceiling.max_schedules }),
         None if types.is_none() => None,
         None => TypePattern::parse(&spec.job_type)
             .ok()

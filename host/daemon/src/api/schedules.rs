@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use super::format::cell::cell;
 use super::format::instant::Instant;
+use super::jobs::authorize::refuse_suspended;
 use super::jobs::disk_reserve;
 use super::{Code, Failure, RequestError};
 use crate::config::{Settings, suggest};
@@ -144,6 +145,7 @@ pub async fn run_now(store: &dyn Store, name: &str, settings: &Settings) -> Resu
     let schedule = find(store, name, settings).await?;
     let plan = Plan::of(&schedule.spec)
         .map_err(|error| Failure::new(Code::Conflict, format!("schedule `{name}` cannot be used: {error}")))?;
+    refuse_suspended(plan.job_type().as_str(), settings).map_err(Failure::from)?;
     let priority = settings.worker.job_types.of(plan.job_type().as_str()).priority;
     let jobs = vec![plan.job(Due::In(Duration::ZERO), priority)];
     disk_reserve::measure_and_check(store, &jobs, settings).await?;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::sync::LazyLock;
 
 use jobq_sandbox::plugins::PluginOptions;
-use jobq_worker::{JobTypeOptions, JobTypes, WorkerOptions};
+use jobq_worker::{JobTypeOptions, JobTypes, TenantDirectory, WorkerOptions};
 
 use super::keys::shared_grants::SharedGrants;
-use super::keys::{defaults, hooks, jobs, schedules, server, tables};
+use super::keys::{defaults, hooks, jobs, plans, schedules, server, tables};
 use super::problem::{ConfigError, Findings, Problem, Scope, UnknownKey, shown};
 use super::section::{DeclaredKey, Section};
 use super::settings::Settings;
@@ -83,7 +83,7 @@ pub(super) struct DeclaredTable {
 impl DeclaredTable {
     /// Returns whether the keys belong to named subtables, such as `[jobs.NAME]`.
     pub(super) fn has_names(&self) -> bool {
-        matches!(self.name, "jobs" | "grants" | "schedules" | "hooks")
+        matches!(self.name, "jobs" | "grants" | "plans" | "schedules" | "hooks")
     }
 
     /// The table's name as it is written in a header.
@@ -100,7 +100,7 @@ pub(super) static DECLARED: LazyLock<Vec<DeclaredTable>> = LazyLock::new(collect
 /// There is no separate list of keys: the code that reads a key also declares it. This function therefore reads a
 /// document whose tables are all empty, and collects the declarations.
 fn collect_declarations() -> Vec<DeclaredTable> {
-    let example = "[jobs.NAME]\n[grants.NAME]\n[schedules.NAME]\n[hooks.NAME]".to_owned();
+    let example = "[jobs.NAME]\n[grants.NAME]\n[plans.NAME]\n[schedules.NAME]\n[hooks.NAME]".to_owned();
     let root = tree::parse(&Source::new(Origin::File, "", example)).unwrap_or_default();
     let mut declared = Vec::new();
     let mut findings = Findings::default();
@@ -145,10 +145,14 @@ impl Reader<'_> {
         let jobs = jobs::read(self.root.get("jobs").map(|entry| &entry.value), &default, &shared, base, self.findings);
         self.declared.push(DeclaredTable { name: "jobs", keys: jobs.keys });
         self.declared.push(DeclaredTable { name: "grants", keys: shared.keys });
+        let plans = self.findings.within(&Scope::Daemon, |findings| plans::read(self.root, &default, base, findings));
+        self.declared.push(DeclaredTable { name: "plans", keys: plans.keys });
         worker.job_types = JobTypes {
             default: Arc::new(default),
             by_type: jobs.by_type,
             ceilings: Arc::new(jobs.ceilings),
+            plans: Arc::new(plans.by_name),
+            tenants: TenantDirectory::default(),
             deployed: None,
             max_payload: queue.max_payload,
             completed_kept: worker.retention.completed,
@@ -184,7 +188,7 @@ impl Reader<'_> {
             wasm_extensions,
             proxy,
             server,
-            secrets: jobs.secrets,
+            secrets: [jobs.secrets, plans.headers].concat(),
             notes: Vec::new(),
         }
     }
@@ -234,7 +238,8 @@ fn may_name_queue(entry: &Entry) -> bool {
 fn note_network_grants(job_types: &JobTypes, has_proxy: bool, server: &server::Server, findings: &mut Findings) {
     let of_types = job_types.by_type.iter().map(|(name, options)| (name.as_str(), options));
     let of_patterns = job_types.ceilings.iter().map(|(pattern, ceiling)| (pattern.as_str(), &ceiling.options));
-    for (name, options) in of_types.chain(of_patterns) {
+    let of_plans = job_types.plans.iter().map(|(name, plan)| (name.as_str(), &plan.options));
+    for (name, options) in of_types.chain(of_patterns).chain(of_plans) {
         if has_proxy && let Some(grant) = options.grants.http.iter().find(|grant| grant.is_any_public_host()) {
             findings.notes.push(format!(
                 "`{name}` is granted {grant}, but `http.proxy` resolves the names, so the proxy must block private addresses"

@@ -45,7 +45,7 @@ pub use self::source::environment::Environment;
 pub use self::source::location::Location;
 pub use self::source::user_dirs::UserDirs;
 pub use self::source::written::Written;
-pub(crate) use self::within_ceiling::{Excess, lower_to_ceiling};
+pub(crate) use self::within_ceiling::{Excess, ceiling_of_tenant, defaults_under, lower_to_ceiling, resolve_self};
 
 /// Loads and validates the settings. Environment variables override the file, which overrides the defaults.
 ///

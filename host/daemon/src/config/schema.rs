@@ -22,6 +22,7 @@ pub fn schema() -> Value {
         let schema = match *name {
             "jobs" => by_name("Job types by name, each with its settings and grants.", TypePattern::PATTERN, &table),
             "grants" => by_name("Grants that job types share, by name.", ".", &table),
+            "plans" => by_name("Plans by name, each the ceiling of its tenants.", JobType::PATTERN, &table),
             "schedules" => by_name("Schedules by name: what each enqueues, and when.", JobType::PATTERN, &table),
             "hooks" => by_name("Hooks by name: URLs to notify when something goes wrong.", JobType::PATTERN, &table),
             _ => table,
@@ -48,13 +49,18 @@ fn by_name(description: &str, names: &str, table: &Value) -> Value {
 }
 
 /// Returns every key, such as `queue.database`, `defaults.backoff.base` or `jobs.NAME.plugin`. A `[jobs.NAME]` can have
-/// those of `[defaults]` too, and a `[grants.NAME]` has some of those of `[jobs.NAME]`.
+/// those of `[defaults]` too, and a `[grants.NAME]` or a `[plans.NAME]` has some of those of `[jobs.NAME]`.
 pub fn keys() -> Vec<String> {
-    let defaults = DECLARED.iter().find(|table| table.name == "defaults").map_or(&[][..], |table| &table.keys);
+    let has_key = |table: &str, key: &DeclaredKey| {
+        DECLARED.iter().any(|it| it.name == table && it.keys.iter().any(|other| other.name == key.name))
+    };
     let mut keys = Vec::new();
     for table in DECLARED.iter().filter(|table| table.name != "grants") {
-        let is_inherited =
-            |key: &DeclaredKey| table.name == "jobs" && defaults.iter().any(|other| other.name == key.name);
+        let is_inherited = |key: &DeclaredKey| match table.name {
+            "jobs" => has_key("defaults", key),
+            "plans" => has_key("jobs", key),
+            _ => false,
+        };
         for key in table.keys.iter().filter(|key| !is_inherited(key)) {
             add_keys(format!("{}.{}", table.path(), key.name), &key.schema, &mut keys);
         }
@@ -115,13 +121,13 @@ impl Document {
         if let Some(entry) = self.own_entry(table, key.name) {
             schema["description"] = json!(entry.description);
             if let Some(value) = &entry.value {
-                if matches!(table, "jobs" | "grants" | "schedules" | "hooks") {
+                if matches!(table, "jobs" | "grants" | "plans" | "schedules" | "hooks") {
                     schema["examples"] = json!([value]);
                 } else {
                     schema["default"] = value.clone();
                 }
             }
-        } else if table == "jobs"
+        } else if matches!(table, "jobs" | "plans")
             && let Some(entry) = self.find(key.name, |section| section == "defaults")
         {
             schema["description"] = json!(entry.description);
@@ -145,6 +151,7 @@ impl Document {
                 self.find(key, |section| section.starts_with("jobs."))
             }
             "grants" => self.own_entry("jobs", key),
+            "plans" => self.find(key, |section| section.starts_with("plans.")).or_else(|| self.own_entry("jobs", key)),
             "schedules" | "hooks" => self.find(key, |section| section.split('.').next() == Some(table)),
             _ => self.find(key, |section| section == table),
         }

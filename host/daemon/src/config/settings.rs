@@ -134,11 +134,11 @@ impl Settings {
 
     fn highest(&self, limit: fn(&Limits) -> usize) -> usize {
         let job_types = &self.worker.job_types;
-        let of_patterns = job_types.ceilings.values().map(|ceiling| &ceiling.options);
+        let of_ceilings = job_types.all_ceilings().map(|ceiling| &ceiling.options);
         job_types
             .by_type
             .values()
-            .chain(of_patterns)
+            .chain(of_ceilings)
             .chain([&job_types.default])
             .map(|options| limit(&options.limits))
             .max()
@@ -205,6 +205,7 @@ impl Settings {
             ("[retention]", self.worker.retention != new.worker.retention),
             ("[schedules]", self.worker.schedules != new.worker.schedules),
             ("[hooks]", self.worker.hooks != new.worker.hooks),
+            ("[plans]", jobs.plans != new_jobs.plans),
             ("[defaults]", jobs.default != new_jobs.default),
         ];
         let mut changes: Vec<String> =
@@ -243,6 +244,13 @@ impl Settings {
         Some(Arc::make_mut(options))
     }
 
+    /// Returns the options in the table that has the secret `source`.
+    fn table_with(&mut self, source: &SecretSource) -> Option<&mut JobTypeOptions> {
+        let Some(plan) = source.plan() else { return self.table_mut(source.job_type()) };
+        let plan = Arc::make_mut(&mut self.worker.job_types.plans).get_mut(plan)?;
+        Some(Arc::make_mut(&mut plan.options))
+    }
+
     /// Returns the types whose `[jobs.NAME]` table, including what it inherits, differs in `new`.
     pub(crate) fn changed_types(&self, new: &Self) -> Vec<JobType> {
         let options = &self.worker.job_types.by_type;
@@ -258,7 +266,7 @@ impl Settings {
     /// Drops the secrets of every other type, for a command that runs only this type's guests.
     #[must_use]
     pub fn with_secrets_of_none_but(mut self, job_type: &JobType) -> Self {
-        let pattern = self.worker.job_types.ceiling_of(job_type.as_str()).map(|(pattern, _)| pattern.clone());
+        let pattern = self.worker.job_types.ceiling_of(job_type.as_str()).map(|(pattern, _)| pattern);
         let table = pattern.unwrap_or_else(|| job_type.into());
         self.secrets.retain(|source| *source.job_type() == table);
         self
@@ -286,7 +294,7 @@ impl Settings {
             let Some(value) = findings.take(source.value(&variable)) else { continue };
             if let Some(origin) = source.origin() {
                 if let Some(header) = findings.take(source.header(origin, &value))
-                    && let Some(options) = self.table_mut(source.job_type())
+                    && let Some(options) = self.table_with(source)
                 {
                     options.grants.headers.push(header);
                 }

@@ -6,7 +6,7 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use jobq_queue::{Quota, Rate, RetryPolicy, TypePattern, TypeSet};
+use jobq_queue::{Quota, Rate, RetryPolicy, TenantName, TypePattern, TypeSet};
 use jobq_sandbox::{Grants, Limits};
 use jobq_worker::{FollowUpLimits, JobTypeOptions};
 
@@ -22,6 +22,42 @@ pub(crate) struct Excess {
     pub(crate) asked: String,
     /// What the ceiling allows, such as `at most 10s`.
     pub(crate) bound: String,
+}
+
+/// Returns the options of a deployment that has no settings. Its limits are those of `default`, the options of an
+/// ordinary type, capped by `ceiling`. Everything else is the ceiling's.
+pub(crate) fn defaults_under(ceiling: &JobTypeOptions, default: &JobTypeOptions) -> JobTypeOptions {
+    let mut options = JobTypeOptions {
+        limits: Limits { disk_reserve: ceiling.limits.disk_reserve, ..default.limits.clone() },
+        policy: RetryPolicy { max_attempts: default.policy.max_attempts, ..ceiling.policy.clone() },
+        follow_ups: default.follow_ups,
+        max_timeout: default.max_timeout,
+        max_retry_after: default.max_retry_after,
+        // Only its author knows whether the jobs of a deployment may see each other's data.
+        reuse: false,
+        ..ceiling.clone()
+    };
+    lower_to_ceiling(&mut options, ceiling);
+    options
+}
+
+/// Returns the ceiling that `plan` sets for each type of `tenant`.
+pub(crate) fn ceiling_of_tenant(plan: &JobTypeOptions, tenant: &TenantName) -> JobTypeOptions {
+    let mut ceiling = plan.clone();
+    resolve_self(&mut ceiling, tenant);
+    // Claims apply these limits to all of the tenant's types together, whatever limits each type has.
+    ceiling.queue_limits.total = Quota::default();
+    ceiling
+}
+
+/// Replaces the prefix `self.` with that of `tenant`, in the job types that `options` grant.
+pub(crate) fn resolve_self(options: &mut JobTypeOptions, tenant: &TenantName) {
+    let resolve = |name: &str| match name.strip_prefix("self.") {
+        Some(rest) => TypePattern::parse(&format!("{tenant}.{rest}")).ok(),
+        None => TypePattern::parse(name).ok(),
+    };
+    options.grants.enqueue = names(&options.grants.enqueue.iter().filter_map(|name| resolve(name)).collect());
+    options.read_results = options.read_results.iter().filter_map(|name| resolve(name.as_str())).collect();
 }
 
 /// Lowers the limits and narrows the grants in `asked` to those of `ceiling`, and returns what had to be changed.

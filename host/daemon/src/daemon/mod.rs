@@ -11,7 +11,7 @@ use std::time::Duration;
 use jobq_queue::{Store, StoreError};
 use jobq_sandbox::plugins::{Approvals, Compiler, Registry, State, UploadLoader};
 use jobq_worker::{EndedAttempt, Health, Pool, Setup, WorkerOptions, final_flush};
-use tokio::sync::{Notify, broadcast, mpsc};
+use tokio::sync::{Notify, broadcast, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -53,6 +53,7 @@ pub struct Daemon {
     _startup_check: Option<AbortOnDropHandle<()>>,
     reload_signal: Arc<Notify>,
     updates: mpsc::Receiver<Update>,
+    tenant_changes: watch::Receiver<()>,
 }
 
 impl Daemon {
@@ -68,6 +69,10 @@ impl Daemon {
         options: DaemonOptions,
     ) -> Result<Self, StartError> {
         let settings = startup.settings().clone();
+        let tenants = &settings.worker.job_types.tenants;
+        let tenant_changes = tenants.changes();
+        // The first requests need the tenants. If they can't be read yet, the pool reports that, and tries again.
+        _ = tenants.refresh(&*store).await;
         let keys = SecretKeys::of_environment()?;
         let (handlers, registry) = start_plugins(&settings, options.compiler.clone(), Approvals::Required)?;
         #[cfg(feature = "otlp")]
@@ -119,6 +124,7 @@ impl Daemon {
             _startup_check: startup_check,
             reload_signal,
             updates,
+            tenant_changes,
         })
     }
 
@@ -154,6 +160,7 @@ impl Daemon {
                 Some(Update { settings, reply }) = self.updates.recv() => {
                     _ = reply.send(self.apply(settings));
                 }
+                Ok(()) = self.tenant_changes.changed() => self.deployments.unload_erased(),
                 () = self.http.wait_for_retry() => self.http.start(&self.settings, &self.store, &self.pool).await,
             }
         }
@@ -177,7 +184,8 @@ impl Daemon {
         self.reload_signal.notify_one();
     }
 
-    fn apply(&mut self, new: Settings) -> Applied {
+    fn apply(&mut self, mut new: Settings) -> Applied {
+        new.worker.job_types.tenants = self.settings.worker.job_types.tenants.clone();
         let mut changes = self.settings.changes(&new);
         if new.server.tokens.is_empty() && !self.settings.server.tokens.is_empty() {
             changes.push("authentication (now off)".to_owned());

@@ -18,7 +18,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::code::{Code, DraftCode};
 use super::error::DeployError;
-use super::loader::{Loader, Resolved, ceiling};
+use super::loader::{Loader, Purpose, Resolved, ceiling};
 use super::secrets::{Opened, SecretValues};
 use crate::api::fleet::daemons;
 
@@ -95,7 +95,9 @@ impl Loader {
             let replaces = newest.as_ref().map(|newest| newest.spec.digest);
             precondition.check(job_type, replaces)?;
             let code = Code::of(&draft.code, newest.as_ref())?;
-            let Checked { spec, changes, mut quota } = self.check(job_type, draft, &code, newest.as_ref()).await?;
+            let purpose = if is_dry_run { Purpose::DryRun } else { Purpose::Deployment };
+            let Checked { spec, changes, mut quota } =
+                self.check(job_type, draft, &code, newest.as_ref(), purpose).await?;
 
             let is_new = newest.is_none();
             let number = match &newest {
@@ -117,6 +119,8 @@ impl Loader {
                 return Ok(Outcome { deployment, changes, is_new });
             }
 
+            // The tenant may have been suspended while its code was loading.
+            ceiling(job_type, &self.settings.load())?;
             let code = code.read(self).await?.to_vec();
             let new = NewDeployment { job_type: job_type.clone(), spec, code, replaces, quota };
             match self.store.deploy(new).await? {
@@ -163,12 +167,13 @@ impl Loader {
         draft: &Draft,
         code: &Code<'_>,
         newest: Option<&Deployment>,
+        purpose: Purpose,
     ) -> Result<Checked, DeployError> {
         let settings = self.settings.load_full();
         let (pattern, ceiling) = ceiling(job_type, &settings)?;
         self.check_has_no_file(job_type).await?;
         if code.len > ceiling.max_code {
-            return Err(DeployError::TooLarge { pattern: pattern.clone(), len: code.len, max: ceiling.max_code });
+            return Err(DeployError::TooLarge { pattern, len: code.len, max: ceiling.max_code });
         }
 
         let before = newest.map(|newest| &newest.spec);
@@ -183,7 +188,7 @@ impl Loader {
         let mut resolved = Resolved::of(job_type, &spec, &settings)?;
         // An excess comes first, because a long `timeout` is also reported as a conflict with `max_timeout`.
         if let Some(excess) = resolved.excesses.first() {
-            return Err(DeployError::OverCeiling { pattern: pattern.clone(), excess: excess.clone() });
+            return Err(DeployError::OverCeiling { pattern, excess: excess.clone() });
         }
         if let Some(conflict) = resolved.conflicts.first() {
             return Err(DeployError::Invalid(conflict.clone()));
@@ -191,13 +196,13 @@ impl Loader {
         check_fits_sandbox(&resolved.options.limits, self.sandbox.options())?;
         resolved.add_secrets(&secrets)?;
         if before.is_none_or(|before| before.digest != spec.digest) {
-            let version = self.load_code(&self.for_checks, job_type, &spec, &resolved, code.read(self)).await?;
+            let version = self.load_code(purpose, job_type, &spec, &resolved, code.read(self)).await?;
             check_can_start(version.plugin(), &resolved.options)?;
         }
 
         let old_secrets = before.and_then(|before| Opened::of(before, job_type, &self.keys).ok()).unwrap_or_default();
         let changes = changes(before, &spec, |name| secrets.has_same_value(&old_secrets.values, name));
-        Ok(Checked { spec, changes, quota: PatternQuota { pattern: pattern.clone(), max: ceiling.max_types } })
+        Ok(Checked { spec, changes, quota: PatternQuota { pattern, max: ceiling.max_types } })
     }
 
     /// Counts the types under the ceiling of `pattern`, other than `new`, that have no handler but have waiting jobs or
@@ -210,7 +215,7 @@ impl Loader {
 
         let settings = self.settings.load_full();
         let is_under_ceiling =
-            |name: &str| settings.worker.job_types.ceiling_of(name).is_some_and(|(it, _)| it == pattern);
+            |name: &str| settings.worker.job_types.ceiling_of(name).is_some_and(|(it, _)| it == *pattern);
         names.retain(|name| name != new.as_str() && is_under_ceiling(name) && !self.has_file(name));
         if !names.is_empty() {
             for deployed in self.store.deployed_types(pattern.clone()).await? {

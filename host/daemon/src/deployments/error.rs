@@ -4,6 +4,7 @@ use bytesize::ByteSize;
 use jobq_queue::{JobType, StoreError, TypePattern};
 use jobq_sandbox::plugins::LoadFileError;
 use jobq_sandbox::{LoadError, ScriptError};
+use jobq_worker::Suspension;
 use thiserror::Error;
 
 use crate::config::Excess;
@@ -16,6 +17,10 @@ pub(crate) enum DeployError {
     Invalid(String),
     #[error("no ceiling in the daemon's settings matches `{0}`, so it cannot be deployed")]
     NoCeiling(JobType),
+    #[error(transparent)]
+    Suspended(Suspension),
+    #[error("the tenant's plan allows only scripts, not WebAssembly")]
+    NoWasm,
     #[error("the ceiling for `{0}` has a mistake, so its types are out of service")]
     OutOfService(TypePattern),
     #[error(

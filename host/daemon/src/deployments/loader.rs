@@ -6,7 +6,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
 use bytesize::ByteSize;
-use jobq_queue::{Deployment, DeploymentSpec, JobType, Store, TypePattern};
+use jobq_queue::{Deployment, DeploymentSpec, JobType, Store, Tenant, TypePattern};
 use jobq_sandbox::plugins::{Registry, TypeOptions, Upload, UploadLoader, Version};
 use jobq_sandbox::{Sandbox, UnknownImports, Variables};
 use jobq_worker::{Ceiling, DeploymentLoader, JobTypeOptions, LoadFailure, LoadedDeployment};
@@ -17,7 +17,10 @@ use super::cache::{Input, LoadedHandlers};
 use super::error::DeployError;
 use super::secret_keys::SecretKeys;
 use super::secrets::{Opened, SecretValues};
-use crate::config::{DeployedSettings, Excess, Settings, lower_to_ceiling};
+use crate::api::deployments::CodeLanguage;
+use crate::config::{
+    DeployedSettings, Excess, Settings, ceiling_of_tenant, defaults_under, lower_to_ceiling, resolve_self,
+};
 
 /// Loads the deployments of one daemon.
 pub(crate) struct Loader {
@@ -31,11 +34,19 @@ pub(crate) struct Loader {
     /// The loads of types that have due jobs.
     for_jobs: Lane,
     /// The loads that check new deployments. They have their own lane, so that they never delay a job.
-    pub(super) for_checks: Lane,
+    for_checks: Lane,
+}
+
+/// Why code is loaded.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    Jobs,
+    Deployment,
+    DryRun,
 }
 
 /// Limits concurrent loads. A pattern gets only half of them, because its top-level code can be slow on purpose.
-pub(super) struct Lane {
+struct Lane {
     all: Semaphore,
     share: usize,
     by_pattern: Mutex<HashMap<TypePattern, Arc<Semaphore>>>,
@@ -58,6 +69,7 @@ impl Lane {
 /// A deployment's options under its ceiling.
 pub(super) struct Resolved {
     pattern: TypePattern,
+    tenant: Option<Arc<Tenant>>,
     pub(super) options: JobTypeOptions,
     unknown_imports: UnknownImports,
     /// What had to be lowered to the ceiling.
@@ -70,14 +82,17 @@ pub(super) struct Resolved {
 pub(super) fn ceiling<'s>(
     job_type: &JobType,
     settings: &'s Settings,
-) -> Result<(&'s TypePattern, &'s Ceiling), DeployError> {
+) -> Result<(TypePattern, &'s Ceiling), DeployError> {
     if settings.names(job_type.as_str()) {
         return Err(DeployError::FromFile(job_type.clone()));
+    }
+    if let Some(suspension) = settings.worker.job_types.suspension_of(job_type.as_str()) {
+        return Err(DeployError::Suspended(suspension));
     }
     let found = settings.worker.job_types.ceiling_of(job_type.as_str());
     let (pattern, ceiling) = found.ok_or_else(|| DeployError::NoCeiling(job_type.clone()))?;
     if ceiling.options.is_out_of_service {
-        return Err(DeployError::OutOfService(pattern.clone()));
+        return Err(DeployError::OutOfService(pattern));
     }
     Ok((pattern, ceiling))
 }
@@ -91,10 +106,20 @@ impl Resolved {
         let source = settings.plugins.source(name, String::new());
         let unknown_imports = source.options.unknown_imports;
 
+        let job_types = &settings.worker.job_types;
+        let tenant = job_types.tenant_of(name);
         let (pattern, ceiling) = ceiling(job_type, settings)?;
+        if !ceiling.allows_wasm && CodeLanguage::of_extension(&spec.extension) == CodeLanguage::Wasm {
+            return Err(DeployError::NoWasm);
+        }
+        let ceiling = match &tenant {
+            Some(tenant) => &ceiling_of_tenant(&ceiling.options, &tenant.name),
+            None => &*ceiling.options,
+        };
+
         let json = serde_json::from_str(&spec.settings)
             .map_err(|_| DeployError::Invalid("`settings` must be an object".to_owned()))?;
-        let read = DeployedSettings::read(&json, name, &ceiling.options, unknown_imports);
+        let read = DeployedSettings::read(&json, name, defaults_under(ceiling, &job_types.default), unknown_imports);
         let DeployedSettings { mut options, unknown_imports, reserved_key, problems, conflicts } = read;
         if let Some(key) = reserved_key {
             return Err(DeployError::Reserved(key));
@@ -102,8 +127,11 @@ impl Resolved {
         if let Some(problem) = problems.into_iter().next() {
             return Err(DeployError::Invalid(problem));
         }
-        let excesses = lower_to_ceiling(&mut options, &ceiling.options);
-        Ok(Self { pattern: pattern.clone(), options, unknown_imports, excesses, conflicts })
+        if let Some(tenant) = &tenant {
+            resolve_self(&mut options, &tenant.name);
+        }
+        let excesses = lower_to_ceiling(&mut options, ceiling);
+        Ok(Self { pattern, tenant, options, unknown_imports, excesses, conflicts })
     }
 
     pub(super) fn add_secrets(&mut self, secrets: &SecretValues) -> Result<(), DeployError> {
@@ -166,10 +194,16 @@ impl Loader {
         self.settings.store(Arc::new(settings));
     }
 
+    /// Unloads the handlers of the tenants that have been erased, and with them their idle instances.
+    pub(crate) fn unload_erased(&self) {
+        let settings = self.settings.load();
+        self.loaded.lock().remove_erased(&settings.worker.job_types.tenants);
+    }
+
     /// Returns the loaded code of `spec`. `code` is only awaited if it has to be loaded.
     pub(super) async fn load_code(
         &self,
-        lane: &Lane,
+        purpose: Purpose,
         job_type: &JobType,
         spec: &DeploymentSpec,
         resolved: &Resolved,
@@ -182,14 +216,21 @@ impl Loader {
 
         let load = async {
             let Input { file, options, max_memory, .. } = input.clone();
-            let upload = Upload { name: file, code: code.await?, options, max_memory };
+            let is_of_tenant = resolved.tenant.is_some();
+            let upload = Upload { name: file, code: code.await?, options, max_memory, is_of_tenant };
             self.uploads.load(upload).await.map_err(|error| DeployError::from_load(&error, max_memory))
         };
+        let lane = if purpose == Purpose::Jobs { &self.for_jobs } else { &self.for_checks };
         let version = Arc::new(lane.run(&resolved.pattern, load).await?);
         let needed = version.plugin().minimum_memory();
         if needed > input.max_memory as u64 {
             return Err(DeployError::needs_memory(input.max_memory));
         }
+        // The operator's dry run is kept, because `jobq deploy` follows it with the same deployment.
+        if purpose == Purpose::DryRun && resolved.tenant.is_some() {
+            return Ok(version);
+        }
+
         let max_bytes = self.settings.load().max_loaded as u64;
         if self.loaded.lock().take_unloaded(job_type, input.code) {
             tracing::warn!(
@@ -199,7 +240,9 @@ impl Loader {
                 ByteSize::b(max_bytes),
             );
         }
-        self.loaded.lock().insert(job_type.clone(), input, version.clone(), max_bytes);
+        self.loaded.lock().insert(job_type.clone(), resolved.tenant.clone(), input, version.clone(), max_bytes);
+        // The tenant may have been erased during the load.
+        self.unload_erased();
         Ok(version)
     }
 
@@ -214,7 +257,7 @@ impl Loader {
         let job_type = &version.job_type;
         let mut resolved = Resolved::of(job_type, spec, &self.settings.load())?;
         resolved.add_secrets(&Opened::of(spec, job_type, &self.keys)?.values)?;
-        let version = self.load_code(&self.for_jobs, job_type, spec, &resolved, self.stored_code(deployment)).await?;
+        let version = self.load_code(Purpose::Jobs, job_type, spec, &resolved, self.stored_code(deployment)).await?;
         Ok(LoadedDeployment { sandbox: self.sandbox.clone(), version, options: resolved.options })
     }
 }

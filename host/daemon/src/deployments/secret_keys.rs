@@ -50,7 +50,7 @@ impl SecretKeys {
     ///
     /// Fails if the store does.
     pub async fn problem(&self, store: &dyn Store, settings: &Settings) -> Result<Option<String>, StoreError> {
-        if settings.worker.job_types.ceilings.is_empty() {
+        if !settings.worker.job_types.has_ceilings() {
             return Ok(None);
         }
         let Some((job_type, sealed)) = store.newest_secrets().await? else { return Ok(None) };

@@ -1,8 +1,9 @@
 //! The state that request handlers share: the queue, the settings, and whether the daemon is stopping.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use jobq_queue::{Counts, Overview, Status, Store, StoreError};
+use jobq_queue::{Counts, Overview, Status, Store, StoreError, TenantName};
 use jobq_sandbox::plugins::Registry;
 use jobq_worker::{DeploymentGate, ExternalWorkers, Failures, Health};
 use tokio::sync::watch;
@@ -135,6 +136,37 @@ impl App {
     /// Returns the store and the current retry policies, for requests that retry, cancel or delete jobs.
     pub(super) fn queue(&self) -> Queue {
         Queue { store: self.store.clone(), policies: Arc::new(self.settings().worker.job_types.policies()) }
+    }
+
+    /// Reads the changes to the tenants that were made before this call, through any daemon.
+    pub(super) async fn refresh_tenants(&self) -> Result<(), StoreError> {
+        self.settings().worker.job_types.tenants.refresh(&*self.reads).await
+    }
+
+    /// Returns the tenants that a write for these job types [requires](jobq_queue::requiring_tenants). `token` is the
+    /// name of the client's token.
+    pub(super) fn tenants_of<'t>(
+        &self,
+        token: Option<&str>,
+        types: impl IntoIterator<Item = &'t str>,
+    ) -> Vec<TenantName> {
+        // A tenant's request requires it even if this daemon has just forgotten the tenant.
+        if let Some(tenant) = token.and_then(TenantName::of_token) {
+            return vec![tenant];
+        }
+        let settings = self.settings();
+        let owners = types.into_iter().filter_map(|job_type| settings.worker.job_types.tenant_of(job_type));
+        let names: BTreeSet<TenantName> = owners.map(|tenant| tenant.name.clone()).collect();
+        names.into_iter().collect()
+    }
+
+    /// Describes a table or a plugin file that the operator has under the prefix of the tenant `name`.
+    pub(super) fn overlap(&self, name: &TenantName) -> Option<String> {
+        let own = match self.settings().worker.job_types.table_under(name) {
+            Some(table) => format!("jobq.toml has a table for `{table}`"),
+            None => format!("a plugin file serves `{}`", self.plugins.type_with_file_under(&format!("{name}."))?),
+        };
+        Some(format!("the name `{name}` overlaps the operator's job types: {own}"))
     }
 
     /// Returns the current settings. A later reload doesn't change the returned value.

@@ -91,6 +91,10 @@ impl Problem {
         Self::new(StatusCode::FORBIDDEN, "forbidden", detail)
     }
 
+    pub(super) fn name_overlap(detail: impl Into<String>) -> Self {
+        Self::new(StatusCode::CONFLICT, "name_overlap", detail)
+    }
+
     pub(super) fn too_large(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", detail)
     }

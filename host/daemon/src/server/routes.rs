@@ -17,7 +17,8 @@ use axum::routing::{MethodFilter, get, on};
 use super::app::App;
 use super::handlers::{
     changes, daemons, dashboard, dead, deployments, enqueue, events, health, history, jobs, logs, metrics, plugins,
-    schedules, session, signals, status, steps, types, usage, work, work_batch, work_steps, work_waits, workers,
+    schedules, session, signals, status, steps, tenants, types, usage, work, work_batch, work_steps, work_waits,
+    workers,
 };
 use super::limits::capacity::Lane;
 use super::operation::signature::Signature;
@@ -83,7 +84,7 @@ type Describe = fn(Operation) -> Operation;
 
 pub(super) fn router(app: Arc<App>) -> Router {
     let routes = Routes { app: app.clone(), router: Router::new(), description: Description::default() };
-    let Routes { router, description, .. } = working(deploying(changing(reading(routes))));
+    let Routes { router, description, .. } = working(hosting(deploying(changing(reading(routes)))));
     // Anyone can request the OpenAPI document without a token, so serialise it once here to keep those requests cheap.
     let document = ([(CONTENT_TYPE, "application/json")], Bytes::from(description.document().to_string()));
     router
@@ -323,6 +324,32 @@ fn deploying(routes: Routes) -> Routes {
             schedules::put,
         )
         .add(operation(Method::DELETE, "/v1/schedules/{name}", "Delete a schedule"), schedules::delete)
+}
+
+/// The routes that manage tenants.
+fn hosting(routes: Routes) -> Routes {
+    let operation = |method, path, about| Operation::new(method, path, about).for_role(Role::Operate);
+    let list = operation(Method::GET, "/v1/tenants", "List tenants")
+        .query("cursor", "The `next` value of the previous page.")
+        .query("limit", "The maximum number of tenants, from 1 to 1000. Defaults to 200.");
+    routes
+        .add(list, tenants::list)
+        .add(operation(Method::GET, "/v1/tenants/{name}", "Get a tenant"), tenants::one)
+        .add(
+            operation(
+                Method::PUT,
+                "/v1/tenants/{name}",
+                "Create a tenant, or change its plan or suspension; returns 200 if it exists",
+            )
+            .details(details::PUT_TENANT),
+            tenants::put,
+        )
+        .add(operation(Method::POST, "/v1/tenants/{name}/token", "Replace a tenant's token"), tenants::rotate_token)
+        .add(
+            operation(Method::DELETE, "/v1/tenants/{name}", "Erase a tenant, except for its usage")
+                .details(details::ERASE_TENANT),
+            tenants::erase,
+        )
 }
 
 /// The routes for external workers.

@@ -69,6 +69,7 @@ fn it_documents_every_key_once() {
             "schedules.invoice" if key == "every" => ("schedules.sync", None),
             "schedules.invoice" => ("schedules.nightly_invoices", None),
             "hooks.invoice" => ("hooks.oncall", None),
+            "plans.invoice" => ("plans.free", None),
             table => (table, None),
         };
         let lines = lines_of(&document, table);

@@ -156,7 +156,7 @@ fn every_key_changes_something_by_its_variable() {
         // its plugin may reach.
         let text = format!(
             "[jobs.NAME]\nrate = '7/1h'\n{dirs}\n[schedules.NAME]\ntype = 'a'\n{times}\n\
-             [grants.database]\ntcp = ['db:5432']\n[grants.NAME]\n[jobs.sharing]\ngrants = ['NAME']\n\
+             [grants.database]\ntcp = ['db:5432']\n[grants.NAME]\n[plans.NAME]\n[jobs.sharing]\ngrants = ['NAME']\n\
              [jobs.webhook]\nhttp = ['https://hooks.example.com']\n\
              [jobs.post]\nplugin = 'webhook.wasm'\nhttp = ['https://hooks.example.com']\n[hooks.NAME]\nurl = 'https://hooks.example.com/'\n"
         );

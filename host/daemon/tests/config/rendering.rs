@@ -33,6 +33,12 @@ pub(super) fn render(settings: &Settings) -> String {
         lines.extend(grants(own).iter().map(|line| format!("{line}\n")));
         lines.extend(own.command.program_setting().map(|_| format!("{:?}\n", own.command)));
     }
+    for (name, plan) in settings.worker.job_types.plans.iter() {
+        let _ = writeln!(lines, "\n[plans.{name}]\nwasm = {}\nmax_types = {}", plan.allows_wasm, plan.max_types);
+        let common = rule(default);
+        lines.extend(rule(&plan.options).iter().filter(|line| !common.contains(line)).map(|line| format!("{line}\n")));
+        lines.extend(grants(&plan.options).iter().map(|line| format!("{line}\n")));
+    }
     lines.extend(settings.worker.schedules.iter().flatten().map(schedule));
     lines.extend(settings.worker.hooks.iter().map(|hook| format!("\n{hook:#?}\n")));
     let _ =

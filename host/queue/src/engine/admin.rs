@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use super::backend::{BatchOrder, Engine};
 use crate::ops::dispatch::types;
 use crate::ops::lifecycle::{cancel, edit, retry};
+use crate::sql::Tx;
 use crate::{
     Admin, BulkResult, Cancelled, Cascade, Deleted, DropSteps, Edit, Edited, Id, JobRef, Pause, PauseScope, Payload,
     Retried, RetryPolicies, Status, StoreError,
@@ -94,7 +95,8 @@ impl<E: Engine> Admin for E {
         length: Option<Duration>,
         reason: Option<String>,
     ) -> Result<Pause, StoreError> {
-        self.write(BatchOrder::First, async move |tx| types::pause(tx, &scope, length, reason.as_deref()).await).await
+        let pause = async move |tx: &dyn Tx| types::pause(tx, &scope, length, reason.as_deref()).await;
+        self.write_for_tenants(BatchOrder::First, pause).await
     }
 
     async fn resume(&self, scope: PauseScope) -> Result<Option<Pause>, StoreError> {

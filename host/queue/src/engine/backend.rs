@@ -6,6 +6,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use crate::liveness::workers::Workers;
+use crate::model::tenant::required_tenants;
+use crate::ops::tenants::rows;
 use crate::sql::{self, Tx};
 use crate::{
     Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, NewJob, Overview,
@@ -63,6 +65,20 @@ pub(crate) trait Engine: Send + Sync + 'static {
 
     /// Runs `operation` in the next write transaction, and returns after the commit.
     async fn write<T: Send + 'static>(&self, order: BatchOrder, operation: impl Operation<T>) -> Result<T, StoreError>;
+
+    /// Like [`write`](Self::write), but first checks the tenants that the caller [requires](crate::requiring_tenants).
+    async fn write_for_tenants<T: Send + 'static>(
+        &self,
+        order: BatchOrder,
+        operation: impl Operation<T>,
+    ) -> Result<T, StoreError> {
+        let tenants = required_tenants();
+        self.write(order, async move |tx| {
+            rows::require(tx, &tenants).await?;
+            operation(tx).await
+        })
+        .await
+    }
 
     /// Like [`write`](Self::write), but doesn't wait for jobs that another transaction has locked. The items for those
     /// jobs are written in the background, and aren't part of the result.

@@ -11,7 +11,7 @@ use crate::{
 #[async_trait]
 impl<E: Engine> Deployments for E {
     async fn deploy(&self, deployment: NewDeployment) -> Result<Deployed, StoreError> {
-        self.write(BatchOrder::First, async move |tx| deployments::deploy(tx, &deployment).await).await
+        self.write_for_tenants(BatchOrder::First, async move |tx| deployments::deploy(tx, &deployment).await).await
     }
 
     async fn undeploy(&self, job_type: JobType, newest: Digest) -> Result<bool, StoreError> {

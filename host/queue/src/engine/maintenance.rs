@@ -96,7 +96,7 @@ impl<E: Engine> Maintenance for E {
             types::set_limits(tx, &limits).await?;
             daemons::revise_shared_settings(tx).await
         };
-        self.write(BatchOrder::First, write).await
+        self.write_for_tenants(BatchOrder::First, write).await
     }
 
     async fn lifetimes(&self) -> Result<BTreeMap<TypePattern, Lifetime>, StoreError> {

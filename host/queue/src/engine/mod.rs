@@ -11,3 +11,4 @@ mod maintenance;
 mod monitor;
 mod producer;
 mod scheduler;
+mod tenants;

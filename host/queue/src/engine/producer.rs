@@ -3,7 +3,8 @@
 use async_trait::async_trait;
 
 use super::backend::{BatchOrder, Engine};
-use crate::ops::lifecycle::{holders, requests, signals};
+use crate::model::tenant::required_tenants;
+use crate::ops::lifecycle::{enqueue, holders, requests, signals};
 use crate::{
     Delivery, Enqueued, Id, JobType, KeyedResponse, Lease, NewJob, Producer, Recipient, RequestKey, Signal, StoreError,
 };
@@ -11,11 +12,16 @@ use crate::{
 #[async_trait]
 impl<E: Engine> Producer for E {
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
-        self.insert_jobs(jobs).await
+        if required_tenants().is_empty() {
+            return self.insert_jobs(jobs).await;
+        }
+        let order = self.order_to_enqueue(jobs.len());
+        self.write_for_tenants(order, async move |tx| enqueue::enqueue(tx, &jobs).await).await
     }
 
     async fn enqueue_once(&self, request: RequestKey, jobs: Vec<NewJob>) -> Result<KeyedResponse, StoreError> {
-        self.write(self.order_to_enqueue(jobs.len()), async move |tx| requests::enqueue(tx, request, &jobs).await).await
+        let order = self.order_to_enqueue(jobs.len());
+        self.write_for_tenants(order, async move |tx| requests::enqueue(tx, request, &jobs).await).await
     }
 
     async fn replay(&self, request: RequestKey) -> Result<Option<KeyedResponse>, StoreError> {

@@ -37,7 +37,7 @@ impl<E: Engine> Scheduler for E {
     }
 
     async fn put_schedule(&self, schedule: NewSchedule) -> Result<Result<bool, ScheduleRefusal>, StoreError> {
-        self.write(BatchOrder::First, async move |tx| schedules::put(tx, &schedule).await).await
+        self.write_for_tenants(BatchOrder::First, async move |tx| schedules::put(tx, &schedule).await).await
     }
 
     async fn delete_schedule(

@@ -4,18 +4,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::policy::expiry;
-use crate::{Crashes, Id, JobType, Lease, RulesByType, Timestamp, TraceParent, WorkerName};
+use crate::{Crashes, Id, JobType, Lease, RulesByType, Timestamp, TraceParent, Turns, WorkerName};
 
 /// A worker's request for due jobs.
 ///
-/// Jobs are taken in claim order. A job takes one of the free `slots` if one is left and its type may use another.
-/// Otherwise it is prefetched, if its type allows that. The claim ends when no type with a due job can take more.
+/// Jobs are taken in claim order, except that tenants take [`Turns`]. A job takes one of the free `slots` if one is
+/// left and its type may use another. Otherwise it is prefetched, if its type allows that. The claim ends when no type
+/// with a due job can take more.
 #[derive(Clone, Debug)]
 pub struct Claim {
     /// The types that the worker can serve now.
     pub wants: Vec<Want>,
     /// Free slots, shared by all wanted types.
     pub slots: usize,
+    /// How the slots are shared among tenants.
+    pub turns: Turns,
     /// How long the leases last, now and after each renewal.
     pub lease: Duration,
     /// The rules to store with the attempts, so that any daemon can end them.

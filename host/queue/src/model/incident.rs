@@ -18,13 +18,16 @@ pub struct Incident {
     pub job_type: String,
     /// The id of the job.
     pub job_id: String,
-    /// The first 300 characters of the error.
+    /// The first 300 characters of the error, or `None` if the job is a tenant's.
     pub error: Option<String>,
 }
 
 impl Incident {
-    /// The number of recent incidents that are kept.
+    /// The number of recent incidents that are kept, not counting those of tenants.
     pub const KEPT: i64 = 10_000;
+
+    /// The number of recent incidents that are kept for each tenant.
+    pub const KEPT_PER_TENANT: i64 = 100;
 
     /// The maximum length of a stored error, in characters.
     pub const MAX_ERROR: usize = 300;

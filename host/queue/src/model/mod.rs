@@ -25,6 +25,7 @@ pub(crate) mod settings_report;
 pub(crate) mod signal;
 pub mod stats;
 pub(crate) mod step;
+pub mod tenant;
 pub(crate) mod value;
 pub(crate) mod version;
 pub(crate) mod wait;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::{JobRef, Status, Timestamp, TypePattern};
+use crate::{JobRef, Status, TenantName, Timestamp, TypePattern};
 
 /// How long finished jobs are kept; `None` keeps them forever.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -48,8 +48,10 @@ pub struct RetentionByType {
 }
 
 impl RetentionByType {
-    /// Applies the stored `lifetimes`, and `default` to the types that have none.
+    /// Applies the stored `lifetimes`. The types that have none include those of tenants, and so get the retention of
+    /// the last daemon that served tenants, or else `default`.
     pub fn new(default: Retention, lifetimes: &BTreeMap<TypePattern, Lifetime>) -> Self {
+        let default = lifetimes.get(TenantName::SELF).map_or(default, |lifetime| lifetime.retention);
         let by_type = lifetimes.iter().map(|(types, lifetime)| (types.clone(), lifetime.retention));
         Self { default, by_type: Arc::new(by_type.collect()) }
     }

@@ -24,6 +24,10 @@ pub(crate) const INCIDENTS: Sql = sql!(
 pub(crate) const DEPLOYMENTS: Sql =
     sql!("{postgres: SELECT pg_advisory_xact_lock(1785684599, hashtext('{schema}.{jobs}'))}");
 
+/// Makes changes to tenants commit in the order of their revisions, so that a daemon can't overlook one.
+pub(crate) const TENANTS: Sql =
+    sql!("{postgres: SELECT pg_advisory_xact_lock(1785684600, hashtext('{schema}.{jobs}'))}");
+
 /// Locks the rows of `jobs` without waiting. Returns the jobs that were skipped because another transaction has locked
 /// them.
 pub(crate) async fn try_lock_jobs(tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {

@@ -14,3 +14,4 @@ pub(crate) mod locks;
 pub(crate) mod query;
 pub(crate) mod retention;
 pub(crate) mod set_aside;
+pub(crate) mod tenants;

@@ -12,4 +12,5 @@ pub mod retry;
 pub mod round_robin;
 pub(crate) mod state;
 pub(crate) mod suspicion;
+pub(crate) mod turns;
 pub mod wait;

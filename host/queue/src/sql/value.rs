@@ -9,7 +9,7 @@ use smallvec::SmallVec;
 use crate::model::value::timestamp::millis;
 use crate::{
     CancelledBy, DependencyState, Digest, Group, Id, JobRef, JobType, Key, LogSource, Outcome, Payload, Status,
-    Timestamp, TraceParent, WaitKind, WorkerName,
+    TenantName, Timestamp, TraceParent, WaitKind, WorkerName,
 };
 
 #[derive(Clone, Debug)]
@@ -71,7 +71,7 @@ param!(JobRef => |job| Value::Integer(job.seq()));
 param!(Timestamp => |time| Value::Integer(time.as_millis()));
 param!(Duration => |duration| Value::Integer(millis(*duration)));
 param!(str, String, Arc<str> => |text| Value::Text(text.as_bytes()));
-param!(Id, JobType, Key, Group, Payload, TraceParent, WorkerName => |text| Value::Text(text.as_str().as_bytes()));
+param!(Id, JobType, Key, Group, Payload, TenantName, TraceParent, WorkerName => |text| Value::Text(text.as_str().as_bytes()));
 param!(Status, CancelledBy, DependencyState, Outcome, LogSource, WaitKind => |word| Value::Text(word.as_str().as_bytes()));
 param!(AnyText<'_> => |text| Value::AnyText(text.0));
 param!(Blob<'_> => |blob| Value::Blob(blob.0));

@@ -15,10 +15,11 @@ pub(crate) mod options;
 pub(crate) mod producer;
 pub(crate) mod results;
 pub(crate) mod scheduler;
+pub(crate) mod tenants;
 
 use async_trait::async_trait;
 
-use crate::{Admin, Deployments, Executor, Fleet, Inspector, Maintenance, Monitor, Producer, Scheduler};
+use crate::{Admin, Deployments, Executor, Fleet, Inspector, Maintenance, Monitor, Producer, Scheduler, Tenants};
 
 /// A durable job queue.
 ///
@@ -32,7 +33,7 @@ use crate::{Admin, Deployments, Executor, Fleet, Inspector, Maintenance, Monitor
 /// - Text is returned byte for byte.
 #[async_trait]
 pub trait Store:
-    Producer + Executor + Inspector + Monitor + Admin + Scheduler + Maintenance + Fleet + Deployments
+    Producer + Executor + Inspector + Monitor + Admin + Scheduler + Maintenance + Fleet + Deployments + Tenants
 {
     /// Finishes pending calls and closes the database. Later calls fail.
     async fn close(&self);

@@ -47,6 +47,17 @@ pub enum LoadFileError {
         /// The size of the file, in bytes.
         len: u64,
     },
+    /// A tenant's WebAssembly takes more of the daemon's memory than its type may use.
+    #[error(
+        "once compiled, it takes {} of memory, more than its `memory` of {}; make it smaller, or raise `memory`",
+        bytesize::ByteSize::b(*.size), bytesize::ByteSize::b(*.limit)
+    )]
+    OverMemory {
+        /// The bytes of its code and of the heap that loading it takes.
+        size: u64,
+        /// The limit, in bytes.
+        limit: u64,
+    },
     /// The file changed while it was being read. The registry loads it again once it stops changing.
     #[error("`{}` changed while it was read", .0.display())]
     Unsettled(PathBuf),

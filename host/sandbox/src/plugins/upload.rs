@@ -27,6 +27,9 @@ pub struct Upload {
     pub options: LoadOptions,
     /// The most memory that a script's top-level code may use, in bytes.
     pub max_memory: usize,
+    /// Whether it is a tenant's. Its compiled code and heap must then fit into `max_memory`. The code also stays out of
+    /// the cache, where it would evict the operator's and outlast the tenant.
+    pub is_of_tenant: bool,
 }
 
 /// Loads [`Upload`]s. Cheap to clone.
@@ -79,7 +82,8 @@ impl Shared {
         let cache = self.cache.get_or_init(|| Cache::open_quietly(&self.cache_options));
         let Some(language) = Language::of(&upload.name) else {
             lower_priority_to_compile();
-            return self.load_wasm(upload, cache, &stop);
+            let no_cache = Cache::none();
+            return self.load_wasm(upload, if upload.is_of_tenant { &no_cache } else { cache }, &stop);
         };
         let loader = ScriptLoader {
             language,
@@ -97,13 +101,19 @@ impl Shared {
         let Upload { code, options, .. } = upload;
         let digest = Sha256::digest(code).into();
         let entry = entry_name(digest, options.metering, &self.sandbox).map_err(LoadError::from)?;
-        let mut compiled = match cache.get(&entry) {
-            Some(compiled) => compiled,
+        let (mut compiled, heap) = match cache.get(&entry) {
+            Some(compiled) => (compiled, 0),
             None => {
                 let compilation = Compilation { wasm: code, options, max_cpu_time: Duration::MAX, stop };
-                cache.put(&entry, self.compiler.compile(&compilation, &self.sandbox, cache)?)
+                let (compiled, heap) = self.compiler.compile_and_measure(&compilation, &self.sandbox, cache)?;
+                (cache.put(&entry, compiled), heap)
             }
         };
+        let size = compiled.size().map_err(CompileError::from)? + heap;
+        let limit = upload.max_memory as u64;
+        if upload.is_of_tenant && size > limit {
+            return Err(LoadFileError::OverMemory { size, limit });
+        }
 
         let engine = self.sandbox.engine(options.metering).map_err(LoadError::from)?;
         let component = compiled.load(engine).map_err(|error| LoadError::from_compile(&error))?;
@@ -111,6 +121,7 @@ impl Shared {
         let plugin = self.sandbox.link_with(&component, &wasm, options.clone(), None)?;
         let mut version = Version::new(digest, options.clone(), plugin);
         version.hold(compiled.into_file());
+        version.heap = heap;
         Ok(version)
     }
 }

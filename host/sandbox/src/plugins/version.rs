@@ -15,6 +15,8 @@ pub struct Version {
     plugin: Plugin,
     /// The version's compiled code in the cache, which isn't evicted while this file is open.
     cache_file: Option<File>,
+    /// The bytes of heap that loading its code took, if they were measured.
+    pub(super) heap: u64,
     /// The number of attempts started on this version. They are counted by job type, because several types may share a
     /// file.
     attempts: Mutex<BTreeMap<String, u64>>,
@@ -22,7 +24,7 @@ pub struct Version {
 
 impl Version {
     pub(super) fn new(digest: [u8; 32], options: LoadOptions, plugin: Plugin) -> Self {
-        Self { digest, options, plugin, cache_file: None, attempts: Mutex::default() }
+        Self { digest, options, plugin, cache_file: None, heap: 0, attempts: Mutex::default() }
     }
 
     /// Returns the SHA-256 of the plugin file.
@@ -30,11 +32,12 @@ impl Version {
         self.digest
     }
 
-    /// Estimates the bytes that stay in use while this version is loaded: a script's snapshot, or compiled code.
+    /// Estimates the bytes that stay in use while this version is loaded: a script's snapshot, or compiled code and its
+    /// heap.
     pub fn size(&self) -> u64 {
         let script = self.plugin.script().map_or(0, Script::size) as u64;
         let metadata = self.cache_file.as_ref().and_then(|file| file.metadata().ok());
-        script + metadata.map_or(0, |metadata| metadata.len())
+        script + self.heap + metadata.map_or(0, |metadata| metadata.len())
     }
 
     pub(super) fn options(&self) -> &LoadOptions {

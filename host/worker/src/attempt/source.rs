@@ -57,7 +57,7 @@ async fn confirm(serving: &Arc<Serving>, pool: &PoolState) -> bool {
         pool.health.store_failed("check which version of a deployment to run", &error);
         false
     });
-    if !is_newest || !Arc::ptr_eq(&serving.basis.job_types, &pool.job_types.load()) {
+    if !is_newest || !serving.basis.is_current(&pool.job_types.load(), &serving.job_type) {
         pool.deployed.outdate_version(serving);
         return false;
     }

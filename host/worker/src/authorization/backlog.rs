@@ -35,7 +35,7 @@ impl JobTypes {
         if self.ceiling_of(job_type).is_some() {
             return true;
         }
-        let of_ceilings = self.ceilings.values().flat_map(|ceiling| &ceiling.options.grants.enqueue);
+        let of_ceilings = self.all_ceilings().flat_map(|ceiling| &ceiling.options.grants.enqueue);
         let of_types = self.by_type.values().flat_map(|options| &options.grants.enqueue);
         let open: BTreeSet<&str> =
             of_ceilings.chain(of_types.filter(|name| name.ends_with('*'))).map(String::as_str).collect();

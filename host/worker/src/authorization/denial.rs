@@ -2,9 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use jobq_queue::{Id, JobType, Status, TypePattern};
+use jobq_queue::{Id, JobType, Status, TenantName, TypePattern};
 use jobq_sandbox::{FollowUpError, table_of};
 use thiserror::Error;
+
+use crate::Suspension;
 
 /// The rule that a new job breaks.
 #[derive(Debug, Error)]
@@ -50,6 +52,9 @@ pub enum Denial {
         /// The ceiling's pattern.
         pattern: TypePattern,
     },
+    /// The type's tenant is suspended.
+    #[error(transparent)]
+    Suspended(Suspension),
     /// The type matches a pattern, but has no handler.
     #[error("`{0}` is not deployed")]
     NotDeployed(JobType),
@@ -112,7 +117,7 @@ impl Denial {
     /// Returns a suggested remedy, unless the message already includes one.
     pub fn hint(&self) -> Option<String> {
         match self {
-            Self::TypeOfToken { token, .. } => {
+            Self::TypeOfToken { token, .. } if TenantName::of_token(token).is_none() => {
                 Some(format!("add it to `types` in [server.tokens.{token}] of jobq.toml"))
             }
             Self::FinishedParent(..) => Some("retry it first, or use `--after-settled`".to_owned()),

@@ -32,6 +32,12 @@ use crate::JobTypes;
 pub fn authorize(caller: &Caller, job: &NewJob, facts: &Facts, job_types: &JobTypes) -> Result<(), Denial> {
     let rights = caller.rights();
     caller.check_type(job.job_type.as_str(), job_types)?;
+    // An attempt's follow-ups are accepted and wait, because refusing them would fail the attempt.
+    if matches!(caller, Caller::Client(_) | Caller::CommandLine)
+        && let Some(suspension) = job_types.suspension_of(job.job_type.as_str())
+    {
+        return Err(Denial::Suspended(suspension));
+    }
     check_totals(&rights, job, &facts.earlier)?;
     check_ceiling(caller, job.job_type.as_str(), Some(job.priority), job.max_attempts, job_types)?;
     if let Caller::Guest(guest) = caller {
@@ -67,7 +73,7 @@ pub fn check_ceiling(
         if let Some(asked) = asked
             && asked > max
         {
-            return Err(Denial::OverCeiling { key, asked, max, pattern: pattern.clone() });
+            return Err(Denial::OverCeiling { key, asked, max, pattern });
         }
     }
     Ok(())

@@ -5,14 +5,15 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{Claim, JobType, StoreError, TypePattern, WaitingTypes};
+use jobq_queue::{Claim, JobType, StoreError, Turns, TypePattern, WaitingTypes};
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::sleep_until;
 
 use super::active::{Active, Backlog, Obstacle};
+use super::held_back::postpone_held_back;
 use super::load::load;
-use crate::machine::active_types::ActiveTypes;
+use crate::machine::active_types::{ActiveTypes, MAX_ACTIVE};
 use crate::maintenance::repeated_error::RepeatedError;
 use crate::retry::RetryPause;
 use crate::state::PoolState;
@@ -42,6 +43,7 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
     let mut activation = Activation::new(pool.clone(), loader);
     let mut writes = pool.wakeups.watch_writes();
     let mut files = pool.handlers.changes();
+    let mut tenants = pool.job_types.load().tenants.changes();
     let mut retry = RetryPause::default();
     let mut errors = RepeatedError::default();
     loop {
@@ -66,6 +68,7 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
         tokio::select! {
             Ok(()) = writes.changed(), if is_enabled => {}
             Ok(()) = files.changed(), if is_enabled => {}
+            Ok(()) = tenants.changed(), if is_enabled => {}
             Ok(()) = options.changed() => {}
             () = pool.deployed.outdated.notified() => {}
             () = pool.lifecycle.drain_requested(), if !was_draining => {}
@@ -107,15 +110,19 @@ impl Activation {
             self.machine.note_progress();
         }
         self.deactivate_outdated();
-        if options.job_types.ceilings.is_empty() {
+        if !options.job_types.has_ceilings() {
             self.pool.deployed.set_backlog(Backlog::Impossible);
             self.pool.wakeups.wake_dispatcher();
             return Ok(None);
         }
 
-        let waiting = self.pool.store.waiting_types().await?;
+        let mut waiting = self.pool.store.waiting_types().await?;
         if waiting.has_changed_parents {
             self.release_children(options).await?;
+        }
+        // A drain has to wait for the jobs that a rate holds back, so it needs their types.
+        if waiting.due.len() > MAX_ACTIVE && !is_draining {
+            postpone_held_back(&*self.pool.store, &options.job_types, &mut waiting).await?;
         }
         let (due, next_due_in) = self.due_types(&waiting, options);
         let now = Instant::now();
@@ -137,7 +144,8 @@ impl Activation {
         Ok(next_due.into_iter().chain(self.machine.wake_at(now)).min())
     }
 
-    /// Deactivates the types that have been deployed again, that a file now serves, or that were loaded before a reload.
+    /// Deactivates the types that have been deployed again, that a file now serves, or that were loaded before a reload
+    /// or a change to their tenant.
     fn deactivate_outdated(&mut self) {
         let mut outdated = self.pool.deployed.take_outdated();
         let job_types = self.pool.job_types.load_full();
@@ -146,7 +154,7 @@ impl Activation {
                 Active::Serving(serving) => &serving.basis,
                 Active::Unusable(obstacle) => &obstacle.basis,
             };
-            if !Arc::ptr_eq(&basis.job_types, &job_types) || self.loader.has_file(job_type.as_str()) {
+            if !basis.is_current(&job_types, &job_type) || self.loader.has_file(job_type.as_str()) {
                 outdated.insert(job_type);
             }
         }
@@ -160,7 +168,8 @@ impl Activation {
     /// type is active.
     async fn release_children(&self, options: &WorkerOptions) -> Result<(), StoreError> {
         let worker = self.pool.worker.clone();
-        let claim = Claim { wants: Vec::new(), slots: 0, lease: options.lease, rules: Arc::default(), worker };
+        let turns = Turns::default();
+        let claim = Claim { wants: Vec::new(), slots: 0, turns, lease: options.lease, rules: Arc::default(), worker };
         self.pool.store.claim(claim).await.map(drop)
     }
 
@@ -175,7 +184,7 @@ impl Activation {
             let name = job_type.as_str();
             let Some((pattern, _)) = options.job_types.ceiling_of(name) else { continue };
             if options.runs(name) && !self.loader.has_file(name) {
-                due.insert(job_type.clone(), pattern.clone());
+                due.insert(job_type.clone(), pattern);
             }
         }
         // A jump of the clock can make a job due early, so don't rely on a long delay.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use jobq_queue::{JobType, PluginReport, Timestamp};
+use jobq_queue::{JobType, PluginReport, TenantName, Timestamp};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
@@ -172,7 +172,8 @@ impl DeployedTypes {
         }
     }
 
-    /// Reports on each active type, and on each pattern in place of its idle types.
+    /// Reports on each active type, and on each pattern in place of its idle types. `self.*` stands for those of all
+    /// tenants.
     pub(crate) fn report(&self, options: &WorkerOptions, started_at: Timestamp) -> Vec<PluginReport> {
         let idle = |name: &str| PluginReport {
             job_type: name.to_owned(),
@@ -198,6 +199,10 @@ impl DeployedTypes {
                 }
                 reports.insert(name, report);
             }
+        }
+
+        if !options.job_types.plans.is_empty() && options.types.includes("*") {
+            reports.insert(TenantName::SELF.to_owned(), idle(TenantName::SELF));
         }
 
         for (job_type, (active, since)) in &state.types {

@@ -71,9 +71,9 @@ impl DeploymentGate {
         let pool = &self.0;
         let job_types = pool.job_types.load_full();
         let Some((pattern, ceiling)) = job_types.ceiling_of(name) else { return Ok(None) };
-        match pool.backlogs.reserve(&*pool.store, pattern, jobs, ceiling.max_pending).await? {
+        match pool.backlogs.reserve(&*pool.store, &pattern, jobs, ceiling.max_pending).await? {
             Some(room) => Ok(Some(room)),
-            None => Err(Denial::PatternFull { pattern: pattern.clone(), max: ceiling.max_pending }.into()),
+            None => Err(Denial::PatternFull { pattern, max: ceiling.max_pending }.into()),
         }
     }
 

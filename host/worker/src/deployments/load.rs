@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{JobType, StoreError};
+use jobq_queue::{JobType, StoreError, requiring_tenants};
 
 use super::active::{Active, Obstacle};
 use super::serving::{Basis, Serving};
@@ -22,11 +22,13 @@ pub(super) async fn load(
 ) -> Result<Active, StoreError> {
     // The options are read before the loader reads its own, so a reload in between leaves the result outdated.
     let job_types = pool.job_types.load_full();
+    let tenant = job_types.tenant_of(job_type.as_str());
     let deployments = pool.store.deployments(job_type.clone()).await?;
     let newest = deployments.first();
-    let basis = Basis { newest: newest.map(|newest| newest.version.digest), job_types };
+    let basis = Basis { newest: newest.map(|newest| newest.version.digest), job_types, tenant };
     if let Some(before) = before
-        && before.basis.is_same(&basis)
+        && before.basis.newest == basis.newest
+        && before.basis.is_current(&basis.job_types, job_type)
         && before.found_at.elapsed() < RETRY_AFTER
     {
         return Ok(Active::Unusable(before));
@@ -45,6 +47,7 @@ pub(super) async fn load(
     };
 
     // The limits must be in the queue before the first claim, which could otherwise exceed them.
-    pool.store.set_limits(vec![(job_type.clone(), loaded.options.queue_limits)]).await?;
+    let tenants = basis.tenant.iter().map(|tenant| tenant.name.clone()).collect();
+    requiring_tenants(tenants, pool.store.set_limits(vec![(job_type.clone(), loaded.options.queue_limits)])).await?;
     Ok(Active::Serving(Arc::new(Serving::new(&newest.version, loaded, basis))))
 }

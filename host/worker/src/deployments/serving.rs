@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Instant;
 
-use jobq_queue::{DeployedVersion, Digest, JobType, Store, StoreError};
+use jobq_queue::{DeployedVersion, Digest, JobType, Store, StoreError, Tenant};
 use tokio::sync::Mutex;
 
 use crate::handlers::Plugin;
@@ -23,18 +23,21 @@ pub(crate) struct Serving {
     last_check: Mutex<Check>,
 }
 
-/// The inputs from which a type was loaded. If either changes, the type must be loaded again.
+/// The inputs from which a type was loaded. If one changes, the type must be loaded again.
 #[derive(Clone)]
 pub(crate) struct Basis {
     /// The digest of the type's newest version, or `None` if it isn't deployed.
     pub(super) newest: Option<Digest>,
     /// The pool's options, which hold the ceiling.
-    pub(crate) job_types: Arc<JobTypes>,
+    pub(super) job_types: Arc<JobTypes>,
+    /// The tenant that owns the type.
+    pub(super) tenant: Option<Arc<Tenant>>,
 }
 
 impl Basis {
-    pub(super) fn is_same(&self, other: &Self) -> bool {
-        self.newest == other.newest && Arc::ptr_eq(&self.job_types, &other.job_types)
+    /// Returns whether the pool's options, which are now `job_types`, and the tenant of `job_type` are still the same.
+    pub(crate) fn is_current(&self, job_types: &Arc<JobTypes>, job_type: &JobType) -> bool {
+        Arc::ptr_eq(&self.job_types, job_types) && self.tenant == job_types.tenant_of(job_type.as_str())
     }
 }
 

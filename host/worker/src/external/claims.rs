@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     Claim, Claimed, Claims, Crashes, ExternalAttempt, ExternalName, HeldJob, JobType, Lease, LeaseState, StoreError,
-    Want, WorkerName,
+    Turns, Want, WorkerName,
 };
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, oneshot, watch};
@@ -223,6 +223,7 @@ impl ExternalClaims {
         let wants: Vec<Want> = in_service.map(want).collect();
         let asked_for = wants.len();
         let claim = Claim {
+            turns: Turns::default(),
             wants,
             slots: wanted.limit,
             lease: options.lease,

@@ -9,13 +9,13 @@ use std::time::{Duration, Instant};
 use jobq_queue::{JobType, TypePattern};
 
 /// The most types that are active at once.
-const MAX_ACTIVE: usize = 128;
+pub(crate) const MAX_ACTIVE: usize = 128;
 
 /// The most types of one pattern that are active at once.
 const MAX_PER_PATTERN: usize = 32;
 
 /// How long a type with due jobs stays active while others are waiting.
-const TURN: Duration = Duration::from_secs(1);
+pub(crate) const TURN: Duration = Duration::from_secs(1);
 
 /// How long a type without due jobs stays active, unless its place is needed.
 const LINGER: Duration = Duration::from_secs(5);

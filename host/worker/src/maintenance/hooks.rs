@@ -18,7 +18,7 @@ use super::writes::Writes;
 use crate::machine::hooks::{Decision, Message, decide};
 use crate::state::PoolState;
 use crate::telemetry::headline::headline;
-use crate::{HookOptions, WorkerOptions};
+use crate::{HookOptions, JobTypes, WorkerOptions};
 
 /// A write to the queue triggers a poll, but no sooner than this after the previous poll. This is also the pause after
 /// an error.
@@ -82,6 +82,7 @@ async fn poll(
         Decision::Wait(wait) => return Ok(wait),
         Decision::Advance(after, message) => (after, message),
     };
+    let message = message.map(|message| favour_operator(message, &pool.job_types.load()));
     let job = message.and_then(|message| job(hook, &message, pool.worker.as_str()));
     let is_message = job.is_some();
     let advance = HookAdvance { hook: hook.name.clone(), before: pending.state, after, job };
@@ -90,6 +91,14 @@ async fn poll(
         pool.wakeups.wake_dispatcher();
     }
     Ok(COOLDOWN)
+}
+
+/// Reorders a message so that tenants can't push the operator's own types out of its short lists, which show the last
+/// deaths and the first late types.
+fn favour_operator(mut message: Message, job_types: &JobTypes) -> Message {
+    message.died.sort_by_key(|incident| job_types.tenant_of(&incident.job_type).is_none());
+    message.late.sort_by_key(|(job_type, _)| job_types.tenant_of(job_type).is_some());
+    message
 }
 
 /// Builds the job that delivers a message. It has the highest priority, since a backlog may be the problem to report.

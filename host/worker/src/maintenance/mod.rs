@@ -11,4 +11,4 @@ pub(crate) mod requests;
 pub(crate) mod scheduler;
 pub(crate) mod shared_settings;
 pub(crate) mod versions;
-mod writes;
+pub(crate) mod writes;

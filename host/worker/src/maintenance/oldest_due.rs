@@ -54,7 +54,9 @@ async fn take_sample(pool: &PoolState, due_ages: &watch::Sender<DueAges>) -> Res
     let now = pool.store.now();
     let mut ages = Vec::new();
     for overview in &backlog {
-        if let Some(due_at) = overview.oldest_due {
+        if let Some(due_at) = overview.oldest_due
+            && pool.job_types.load().suspension_of(&overview.job_type).is_none()
+        {
             ages.push((overview.job_type.clone(), now.since(due_at)));
         }
     }

@@ -29,6 +29,7 @@ pub(crate) async fn run(pool: Arc<PoolState>) {
     let mut settings = pool.shared.written.subscribe();
     let mut last_poll = None;
     let mut writes = Writes::of(&pool);
+    let mut tenants = pool.job_types.load().tenants.changes();
     let mut errors = RepeatedError::default();
     pool.shared.first_written().await;
     loop {
@@ -49,6 +50,7 @@ pub(crate) async fn run(pool: Arc<PoolState>) {
         tokio::select! {
             () = tokio::time::sleep_until(next) => {}
             () = writes.next(polled_at + COOLDOWN) => {}
+            _ = tenants.changed() => tokio::time::sleep_until(next.min(polled_at + COOLDOWN)).await,
             _ = settings.changed() => {}
         }
     }
@@ -66,8 +68,11 @@ async fn read(pool: &PoolState, last_poll: &mut Option<Timestamp>) -> Result<Due
 }
 
 /// Returns whether this daemon enqueues the jobs of `schedule`. Every daemon serves the schedules of applications, but
-/// only the configured ones that it defines itself.
+/// only the configured ones that it defines itself. The occurrences of a suspended tenant stay due.
 fn is_served(schedule: &Schedule, options: &WorkerOptions) -> bool {
+    if options.job_types.suspension_of(&schedule.spec.job_type).is_some() {
+        return false;
+    }
     let Some(specs) = &options.schedules else { return true };
     !schedule.is_from_settings || specs.iter().any(|spec| spec.name == schedule.spec.name)
 }
@@ -79,6 +84,10 @@ async fn poll(
     options: &WorkerOptions,
 ) -> Result<Duration, StoreError> {
     let DueSchedules { now, due, next_at } = read(pool, last_poll).await?;
+    // A schedule may belong to a tenant that this daemon doesn't know yet.
+    if !due.is_empty() {
+        options.job_types.tenants.refresh(&*pool.store).await?;
+    }
     let mut pause = next_at.map_or(MAX_POLL_INTERVAL, |next_at| next_at.since(now).min(MAX_POLL_INTERVAL));
     let mut ticks = JoinSet::new();
     for schedule in due.into_iter().filter(|schedule| is_served(schedule, options)) {

@@ -6,10 +6,10 @@ use tokio::time::{Instant, sleep_until};
 use crate::state::PoolState;
 
 /// The writes to the queue, by any process, that a task hasn't seen yet.
-pub(super) struct Writes(watch::Receiver<()>);
+pub(crate) struct Writes(watch::Receiver<()>);
 
 impl Writes {
-    pub(super) fn of(pool: &PoolState) -> Self {
+    pub(crate) fn of(pool: &PoolState) -> Self {
         Self(pool.wakeups.watch_writes())
     }
 
@@ -17,7 +17,7 @@ impl Writes {
     ///
     /// If this future is dropped before it completes, the caller must still poll the queue. The future may already have
     /// consumed the notification of a write, which the next call wouldn't report again.
-    pub(super) async fn next(&mut self, not_before: Instant) {
+    pub(crate) async fn next(&mut self, not_before: Instant) {
         _ = self.0.changed().await;
         sleep_until(not_before).await;
         self.0.mark_unchanged();

@@ -298,7 +298,10 @@ fn capacity(pool: &PoolState, options: &WorkerOptions) -> Capacity {
         }
         if let Some((pattern, ceiling)) = job_types.ceiling_of(job_type.as_str()) {
             let slots = ceiling.options.concurrency.map_or(share, |limit| limit.get() as usize);
-            patterns.insert(job_type.clone(), PatternShare { pattern: pattern.clone(), slots });
+            let tenant = job_types.tenant_of(job_type.as_str()).map(|tenant| tenant.name.clone());
+            let quota = ceiling.options.queue_limits.total;
+            let max_priority = ceiling.options.priority;
+            patterns.insert(job_type.clone(), PatternShare { pattern, slots, tenant, quota, max_priority });
         }
     }
     let poll = PollIntervals { min: options.poll_interval, max: options.max_poll_interval };

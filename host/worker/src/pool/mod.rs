@@ -25,6 +25,7 @@ use crate::maintenance::{
 use crate::state::PoolState;
 use crate::telemetry::events;
 use crate::telemetry::spans::AttemptTracer;
+use crate::tenants::upkeep;
 use crate::{DeploymentGate, EndedAttempt, Failures, Handlers, Reloads, WorkerOptions};
 
 /// The minimum pause before `watch_for_changes` tries again after an error.
@@ -88,6 +89,8 @@ impl Pool {
         spawn(Box::pin(daemon_status::publish(state.clone(), current.clone(), started_at)));
         spawn(Box::pin(versions::record(state.clone())));
         spawn(Box::pin(activation::run(state.clone(), current.clone())));
+        spawn(Box::pin(upkeep::refresh(state.clone())));
+        spawn(Box::pin(upkeep::finish_erasures(state.clone())));
         spawn(Box::pin(requests::watch(state.clone())));
         spawn(Box::pin(oldest_due::sample(state.clone(), due_ages_sender)));
         spawn(Box::pin(hooks::run(state.clone(), current.clone(), due_ages)));
@@ -182,7 +185,8 @@ impl Pool {
     }
 
     /// Applies new settings. Running attempts keep the old ones.
-    pub fn reconfigure(&self, options: WorkerOptions) {
+    pub fn reconfigure(&self, mut options: WorkerOptions) {
+        options.job_types.tenants = self.state.job_types.load().tenants.clone();
         self.state.job_types.store(Arc::new(options.job_types.clone()));
         self.options.send_replace(Arc::new(options));
     }

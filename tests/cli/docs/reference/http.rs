@@ -10,10 +10,11 @@ const INTRODUCTION: &str = "A daemon serves this reference as an OpenAPI 3.1 doc
     [Expose the HTTP API](../guides/http.md) explains tokens and roles.";
 
 /// The sections of the page, each with the path segments after `/v1` that select its endpoints.
-const SECTIONS: [(&str, &[&str]); 5] = [
+const SECTIONS: [(&str, &[&str]); 6] = [
     ("Job endpoints", &["jobs", "signals", "dead"]),
     ("Queue endpoints", &["status", "events", "history", "usage", "types", "deployments", "plugins"]),
     ("Schedule endpoints", &["schedules"]),
+    ("Tenant endpoints", &["tenants"]),
     ("External worker endpoints", &["work", "workers"]),
     ("Daemon endpoints", &["daemons", "session", "livez", "readyz", "metrics"]),
 ];

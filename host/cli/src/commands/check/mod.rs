@@ -414,8 +414,7 @@ fn note_unenforced_keys(settings: &Settings, written: &Written, findings: &mut F
 fn check_directories(settings: &Settings, written: &Written, deployed: &BTreeSet<String>, findings: &mut Findings) {
     let plugins = &settings.plugins.dir;
     let job_types = &settings.worker.job_types;
-    let has_other_handlers =
-        !deployed.is_empty() || !job_types.ceilings.is_empty() || job_types.external().next().is_some();
+    let has_other_handlers = !deployed.is_empty() || job_types.has_ceilings() || job_types.external().next().is_some();
     if !plugins.is_dir() && !has_other_handlers {
         let message = format!("there is no plugin directory `{}`", plugins.display());
         let help = "create it and add your plugins: NAME.js, NAME.ts, NAME.py or NAME.wasm serves the type NAME";

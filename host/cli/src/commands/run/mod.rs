@@ -266,7 +266,8 @@ fn log_start(daemon: &Daemon) {
     let external = job_types.external().filter(|name| !job_types.of(name.as_str()).is_out_of_service);
     let external = external.map(|name| format!("`{name}` (external workers)"));
     let deployed = job_types.ceilings.keys().map(|pattern| format!("deployments of `{pattern}`"));
-    let types: Vec<String> = served.map(describe).chain(external).chain(deployed).collect();
+    let tenants = job_types.plans.keys().map(|plan| format!("tenants with the plan `{plan}`"));
+    let types: Vec<String> = served.map(describe).chain(external).chain(deployed).chain(tenants).collect();
     let types = match types.len() {
         0 => "no type yet".to_owned(),
         1..=LISTED_TYPES => types.join(", "),

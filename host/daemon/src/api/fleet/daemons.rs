@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_queue::{Daemon, PluginReport, Store, StoreError, Timestamp, TypePattern};
+use jobq_queue::{Daemon, PluginReport, Store, StoreError, TenantName, Timestamp, TypePattern};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::settings::SettingsProblemObject;
 use crate::api::format::cell::cell;
 use crate::api::format::instant::Instant;
+use crate::config::Settings;
 
 /// The maximum number of job types that [`describe`] lists for one daemon.
 const LISTED_TYPES: usize = 8;
@@ -149,6 +150,13 @@ fn describe_version(digest: &str, workers: &[&str]) -> String {
 /// Returns the daemons that serve `job_type`, or will once its plugin is compiled. Paused daemons are left out.
 pub(crate) fn serving<'d>(job_type: &str, daemons: &'d [Daemon]) -> impl Iterator<Item = &'d Daemon> {
     daemons.iter().filter(move |daemon| is_serving(daemon, job_type))
+}
+
+/// Returns the name under which to look for `job_type` in the reports of `daemons`. A tenant's type has no report of
+/// its own while it is idle, and `self.*` stands for it.
+pub fn report_name<'t>(job_type: &'t str, daemons: &[Daemon], settings: &Settings) -> &'t str {
+    let is_of_tenant = settings.worker.job_types.tenant_of(job_type).is_some();
+    if is_of_tenant && reported_as(job_type, daemons).is_none() { TenantName::SELF } else { job_type }
 }
 
 fn is_serving(daemon: &Daemon, job_type: &str) -> bool {

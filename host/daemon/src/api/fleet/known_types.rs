@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use jobq_queue::{Daemon, JobType, Timestamp};
 use jobq_sandbox::plugins::{NotServed, PluginTypes};
 
-use super::daemons::Service;
+use super::daemons::{Service, report_name};
 use super::external::{is_external, no_worker_warning};
 use crate::api::format::cell::cell;
 use crate::api::{Code, Failure};
@@ -94,7 +94,10 @@ pub fn unknown_type(typed: &str, settings: &Settings) -> Option<String> {
 /// Explains why no jobs of this type run, with a suggestion for a misspelt name.
 pub fn unserved(job_type: &str, running: &[Daemon], settings: &Settings, now: Timestamp) -> Option<String> {
     let quoted = cell(job_type, 64);
-    match Service::of(job_type, running) {
+    if let Some(suspension) = settings.worker.job_types.suspension_of(job_type) {
+        return Some(format!("`{quoted}` waits: {}", suspension.with_remedy()));
+    }
+    match Service::of(report_name(job_type, running, settings), running) {
         Service::Served | Service::Compiling => no_worker_warning(job_type, running, now),
         Service::Broken => Some(format!("no running daemon can load the plugin of `{quoted}`")),
         Service::Refused => Some(format!("the plugin of `{quoted}` is refused; `jobq plugin list` shows why")),

@@ -48,10 +48,18 @@ pub async fn authorize_all(
     Ok(())
 }
 
+/// Fails if `job_type` belongs to a tenant that is suspended.
+pub(crate) fn refuse_suspended(job_type: &str, settings: &Settings) -> Result<(), Denial> {
+    match settings.worker.job_types.suspension_of(job_type) {
+        Some(suspension) => Err(Denial::Suspended(suspension)),
+        None => Ok(()),
+    }
+}
+
 impl From<Denial> for Failure {
     fn from(denial: Denial) -> Self {
         let code = match denial {
-            Denial::FinishedParent(..) => Code::Conflict,
+            Denial::FinishedParent(..) | Denial::Suspended(_) => Code::Conflict,
             Denial::NotDeployed(_) => Code::NotFound,
             Denial::DiskReserve { .. } => Code::Conflict,
             _ => Code::Usage,

@@ -1,6 +1,6 @@
-//! The keys that only the table of a pattern has, such as `[jobs."acme.*"]`.
+//! The keys that only a ceiling has: a plan, or the table of a pattern such as `[jobs."acme.*"]`.
 
-use jobq_worker::Ceiling;
+use jobq_worker::{Ceiling, JobTypeOptions};
 
 use crate::config::kind::{Kind, integer, size};
 use crate::config::section::Section;
@@ -22,6 +22,14 @@ pub(super) fn read(section: &mut Section<'_, '_>) -> Ceiling {
     section.key("max_pending", count("a number of jobs"), &mut ceiling.max_pending);
     section.key("max_code", size(1..=256 << 20), &mut ceiling.max_code);
     ceiling
+}
+
+/// Makes `max_timeout` default to `timeout`. Each job can ask for a timeout of its own, which would otherwise get
+/// around the ceiling's.
+pub(super) fn cap_max_timeout(section: &Section<'_, '_>, options: &mut JobTypeOptions) {
+    if !section.is_set("max_timeout") {
+        options.max_timeout = options.limits.timeout;
+    }
 }
 
 /// Reports the keys that a pattern can't have.

@@ -29,31 +29,25 @@ pub(crate) struct DeployedSettings {
     pub(crate) unknown_imports: UnknownImports,
     /// The first key that only the operator may set.
     pub(crate) reserved_key: Option<&'static str>,
-    /// A message for each invalid key. Such a key keeps the ceiling's value.
+    /// A message for each invalid key. Such a key keeps its default.
     pub(crate) problems: Vec<String>,
-    /// A message for each pair of values that don't fit together. One of the two may be the ceiling's.
+    /// A message for each pair of values that don't fit together. One of the two may be a default.
     pub(crate) conflicts: Vec<String>,
 }
 
 impl DeployedSettings {
-    /// Reads the `settings` of the job type `name`. An absent key keeps its value from `ceiling`, except for
-    /// `reuse`. `unknown_imports` is the ceiling's value of that key.
+    /// Reads the `settings` of the job type `name`. An absent key keeps its value from `defaults`.
+    /// `unknown_imports` is the ceiling's value of that key.
     pub(crate) fn read(
         settings: &Map<String, Json>,
         name: &str,
-        ceiling: &JobTypeOptions,
+        defaults: JobTypeOptions,
         unknown_imports: UnknownImports,
     ) -> Self {
         let mut reserved = RESERVED.iter().chain(ceiling::CEILING_KEYS).copied();
         let reserved_key = reserved.find(|key| settings.contains_key(*key));
-        let mut read = Self {
-            // Only its author knows whether the jobs of a deployment may see each other's data.
-            options: JobTypeOptions { reuse: false, ..ceiling.clone() },
-            unknown_imports,
-            reserved_key,
-            problems: Vec::new(),
-            conflicts: Vec::new(),
-        };
+        let mut read =
+            Self { options: defaults, unknown_imports, reserved_key, problems: Vec::new(), conflicts: Vec::new() };
         if reserved_key.is_some() {
             return read;
         }

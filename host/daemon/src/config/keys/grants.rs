@@ -21,11 +21,23 @@ pub(crate) fn read(section: &mut Section<'_, '_>, name: &TypePattern, base: &Pat
     let mut grants = Grants::default();
     section.key("env", env(), &mut grants.env);
     section.key("dirs", dirs(base), &mut grants.dirs);
+    let headers = read_inheritable(section, name, base, &mut grants);
+    (grants, headers)
+}
+
+/// Reads the grants that a deployment inherits from its ceiling, and returns where to find the secret HTTP headers.
+pub(crate) fn read_inheritable(
+    section: &mut Section<'_, '_>,
+    name: &TypePattern,
+    base: &Path,
+    grants: &mut Grants,
+) -> Vec<SecretSource> {
     let (http, headers) = section.optional("http", http_grants::kind(name, base)).unwrap_or_default();
+    grants.http = http;
     section.key("tcp", tcp_peers(), &mut grants.tcp);
     section.key("private_hosts", kind::list("a list such as [\"db\"]", private_host()), &mut grants.private_hosts);
     section.key("enqueue", job_types().map(|types| names(&types)), &mut grants.enqueue);
-    (Grants { http, ..grants }, headers)
+    headers
 }
 
 /// Reads the grants that a deployment may set. An absent key keeps its value in `grants`.

@@ -126,10 +126,7 @@ impl Jobs {
             section.without_effect(ceiling::CEILING_KEYS, "this key is for a pattern, such as [jobs.\"acme.*\"]");
         } else {
             ceiling::refuse_others(&mut section);
-            // Each job can ask for a timeout of its own, which would otherwise get around the ceiling's.
-            if !section.is_set("max_timeout") {
-                inherited.max_timeout = inherited.limits.timeout;
-            }
+            ceiling::cap_max_timeout(&section, &mut inherited);
         }
         if is_external {
             section.without_effect(FOR_PLUGINS, "with handler = \"external\", the jobs don't run in a plugin");
@@ -161,7 +158,7 @@ impl Jobs {
             self.by_type.insert(job_type, options);
         } else if let Some(prefix) = pattern.prefix() {
             self.prefixes.insert(prefix.to_owned(), source);
-            self.ceilings.insert(pattern, Ceiling { options, ..bounds });
+            self.ceilings.insert(pattern, Ceiling { options, allows_wasm: true, ..bounds });
         }
     }
 }

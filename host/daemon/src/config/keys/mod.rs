@@ -10,6 +10,7 @@ pub(crate) mod hooks;
 mod http_grants;
 pub(crate) mod jobs;
 pub(crate) mod limits;
+pub(crate) mod plans;
 pub(crate) mod schedules;
 pub(crate) mod secrets;
 pub(crate) mod server;

@@ -25,6 +25,8 @@ use crate::config::source::tree::{Entry, Shape, Value};
 #[derive(Clone)]
 pub struct SecretSource {
     job_type: TypePattern,
+    /// The plan that has the secret. `job_type` is then `self.*`.
+    plan: Option<String>,
     name: String,
     origin: Option<HttpGrant>,
     from: Store,
@@ -53,6 +55,14 @@ impl SecretSource {
     /// guest.
     pub fn origin(&self) -> Option<&HttpGrant> {
         self.origin.as_ref()
+    }
+
+    pub(crate) fn plan(&self) -> Option<&str> {
+        self.plan.as_deref()
+    }
+
+    pub(super) fn in_plan(self, plan: &str) -> Self {
+        Self { plan: Some(plan.to_owned()), ..self }
     }
 
     pub(crate) fn file(&self) -> Option<&Path> {
@@ -89,6 +99,7 @@ impl PartialEq for SecretSource {
     fn eq(&self, other: &Self) -> bool {
         // The span is ignored, because moving a setting within the file doesn't change it.
         self.job_type == other.job_type
+            && self.plan == other.plan
             && self.name == other.name
             && self.origin == other.origin
             && self.from == other.from
@@ -127,6 +138,7 @@ pub(super) fn headers<'k>(
             let span = entry.value.span.clone();
             let source = SecretSource {
                 job_type: job_type.clone(),
+                plan: None,
                 name: entry.key.clone(),
                 origin: Some(origin.clone()),
                 from,
@@ -219,7 +231,14 @@ fn source(setting: &Setting<'_>, entry: &Entry, job_type: &TypePattern, base: &P
         return wrong("is reserved: jobq sets JOBQ_ variables itself", "expected a name such as API_KEY");
     }
     let from = store(setting, base)?;
-    Ok(SecretSource { job_type: job_type.clone(), name, origin: None, from, span: setting.value.span.clone() })
+    Ok(SecretSource {
+        job_type: job_type.clone(),
+        plan: None,
+        name,
+        origin: None,
+        from,
+        span: setting.value.span.clone(),
+    })
 }
 
 fn store(setting: &Setting<'_>, base: &Path) -> Result<Store, Problem> {
@@ -295,9 +314,12 @@ impl SecretSource {
     }
 
     pub(crate) fn problem(&self, what: &str, expected: impl Into<String>) -> Problem {
-        Problem::new(format!("the secret `{}` of `{}` {what}", shown(&self.name), self.job_type))
-            .at(&self.span, expected)
-            .with_scope(Scope::Type(self.job_type.to_string()))
+        let (owner, scope) = match &self.plan {
+            Some(plan) => (format!("the plan `{plan}`"), Scope::Daemon),
+            None => (format!("`{}`", self.job_type), Scope::Type(self.job_type.to_string())),
+        };
+        let problem = Problem::new(format!("the secret `{}` of {owner} {what}", shown(&self.name)));
+        problem.at(&self.span, expected).with_scope(scope)
     }
 
     /// Adds a warning if the secret is in a file that every user of this machine can read.

@@ -9,7 +9,8 @@ use axum::http::header::{ETAG, HeaderMap, HeaderValue};
 use axum::response::NoContent;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use jobq_queue::{Deployment, Digest, JobType, TypePattern};
+use jobq_queue::{Deployment, Digest, JobType, TypePattern, requiring_tenants};
+use jobq_worker::authorization::Denial;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -122,7 +123,7 @@ pub(crate) async fn deploy(
     parameters.end()?;
     let draft = tokio::task::spawn_blocking(move || parse(body.json()?)).await??;
 
-    let outcome = author.scope(app.deployments.deploy(&job_type, &draft, &precondition, is_dry_run)).await?;
+    let outcome = author.scope(store(&app, &client, &job_type, &draft, &precondition, is_dry_run)).await?;
     if !is_dry_run && !outcome.changes.is_empty() {
         app.gate.changed(&job_type);
     }
@@ -142,7 +143,7 @@ pub(crate) async fn restore(
 ) -> Result<(HeaderMap, Json<DeployResult>), Problem> {
     let job_type = deployable(&client, &name)?;
     let draft = app.deployments.draft_of(&job_type, version).await?;
-    let outcome = author.scope(app.deployments.deploy(&job_type, &draft, &precondition, false)).await?;
+    let outcome = author.scope(store(&app, &client, &job_type, &draft, &precondition, false)).await?;
     app.gate.changed(&job_type);
     let (headers, object) = result(outcome);
     Ok((headers, Json(object)))
@@ -160,6 +161,20 @@ pub(crate) async fn delete(
     author.scope(app.deployments.undeploy(&job_type, &precondition)).await?;
     app.gate.changed(&job_type);
     Ok(NoContent)
+}
+
+async fn store(
+    app: &App,
+    client: &Client,
+    job_type: &JobType,
+    draft: &Draft,
+    precondition: &Precondition,
+    is_dry_run: bool,
+) -> Result<Outcome, DeployError> {
+    // The type's tenant may have just signed up, or changed its plan, through another daemon.
+    app.refresh_tenants().await?;
+    let tenants = app.tenants_of(client.name(), [job_type.as_str()]);
+    requiring_tenants(tenants, app.deployments.deploy(job_type, draft, precondition, is_dry_run)).await
 }
 
 /// Returns the type that a request wants to change.
@@ -235,6 +250,9 @@ impl From<DeployError> for Problem {
             DeployError::Reserved(_) | DeployError::OverCeiling { .. } | DeployError::TooManyTypes { .. } => {
                 Self::new(StatusCode::FORBIDDEN, "over_ceiling", detail)
             }
+            DeployError::NoWasm => Self::new(StatusCode::FORBIDDEN, "over_ceiling", detail)
+                .hint("the operator allows it with `wasm = true` in the plan"),
+            DeployError::Suspended(suspension) => Denial::Suspended(suspension).into(),
             DeployError::TooLarge { .. } => Self::too_large(detail),
             DeployError::OutOfService(_)
             | DeployError::NeedsRestart { .. }

@@ -71,10 +71,7 @@ pub(crate) async fn list(
     let sort = parameters.word("sort", &sorts)?;
     let after = parameters
         .parsed("cursor", |text| Position::parse(text).ok_or("expected the `next` value of a previous page"))?;
-    let limit = parameters.parsed("limit", |text| match text.parse() {
-        Ok(limit @ 1..=MAX_PAGE_SIZE) => Ok(limit),
-        _ => Err(format!("`{text}` is not a number from 1 to {MAX_PAGE_SIZE}")),
-    })?;
+    let limit = parameters.page_size(MAX_PAGE_SIZE)?;
     parameters.end()?;
     let view = View::new(&app, &client);
     let filter = in_order(&view, &which, sort).await?;

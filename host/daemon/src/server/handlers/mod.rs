@@ -19,6 +19,7 @@ pub(crate) mod session;
 pub(crate) mod signals;
 pub(crate) mod status;
 pub(crate) mod steps;
+pub(super) mod tenants;
 pub(crate) mod types;
 pub(super) mod usage;
 pub(crate) mod work;

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::NoContent;
-use jobq_queue::{JobType, Schedule};
+use jobq_queue::{JobType, Schedule, requiring_tenants};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::api::fleet::daemons;
+use crate::api::jobs::authorize::refuse_suspended;
 use crate::api::jobs::link::JobLink;
 use crate::api::jobs::new_job::EnqueuedObject;
 use crate::api::new_schedule::{self, ScheduleFields};
@@ -83,6 +84,8 @@ pub(crate) async fn put(
     check_name(&client, &name)?;
     client.check_type(&fields.r#type)?;
     let settings = app.settings();
+    let tenants = app.tenants_of(client.name(), [fields.r#type.as_str()]);
+    refuse_suspended(&fields.r#type, &settings)?;
     let spec = fields.spec(&name, &settings)?;
     let job_type = JobType::parse(&spec.job_type).map_err(|error| Problem::bad_request(error.to_string()))?;
     if !settings.names(job_type.as_str()) && !app.gate.has_handler(&job_type).await? {
@@ -97,7 +100,8 @@ pub(crate) async fn put(
         return Ok(Created { is_new: false, object: ScheduleObject::new(schedule, app.store.now()) });
     }
 
-    let is_new = author.scope(new_schedule::put(&*app.store, spec, client.types().cloned(), &settings)).await?;
+    let put = new_schedule::put(&*app.store, spec, client.types().cloned(), &settings);
+    let is_new = author.scope(requiring_tenants(tenants, put)).await?;
     let schedule = app.store.schedule(&name).await?;
     let schedule =
         schedule.ok_or_else(|| Problem::not_found(format!("the schedule `{name}` has just been deleted")))?;
@@ -127,8 +131,11 @@ pub(crate) async fn run(
 ) -> Result<Json<EnqueuedObject>, Problem> {
     require_visible(&app, &client, &name).await?;
     let schedule = find(&*app.store, &name, &app.settings()).await?;
-    let _room = app.gate.reserve(&schedule.spec.job_type, 1).await?;
-    let result = author.scope(run_now(&*app.store, &name, &app.settings())).await?;
+    let job_type = schedule.spec.job_type.as_str();
+    let tenants = app.tenants_of(client.name(), [job_type]);
+    refuse_suspended(job_type, &app.settings())?;
+    let _room = app.gate.reserve(job_type, 1).await?;
+    let result = author.scope(requiring_tenants(tenants, run_now(&*app.store, &name, &app.settings()))).await?;
     Ok(Json(EnqueuedObject::from(&result)))
 }
 

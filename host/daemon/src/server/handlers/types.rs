@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use jobq_queue::{JobType, PauseScope};
+use jobq_queue::{JobType, PauseScope, requiring_tenants};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -112,7 +112,8 @@ pub(crate) async fn pause(
     }
     let reason = options.reason.map(|reason| check_reason(&reason)).transpose()?;
     let length = options.for_ms.map(|millis| Duration::from_millis(millis).min(MAX_DELAY));
-    let pause = author.scope(app.store.pause(scope.clone(), length, reason)).await?;
+    let tenants = app.tenants_of(client.name(), [job_type.as_str()]);
+    let pause = author.scope(requiring_tenants(tenants, app.store.pause(scope.clone(), length, reason))).await?;
     Ok(Json(PauseObject::of(&scope, &pause)))
 }
 

@@ -445,7 +445,7 @@ pub(crate) async fn complete(
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let result = json_text(result);
-    let Admitted { jobs, room: _room } = follow_ups(enqueue.as_deref(), &lease, None, &app, &client).await?;
+    let Admitted { jobs, room: _room, .. } = follow_ups(enqueue.as_deref(), &lease, None, &app, &client).await?;
     to_response(app.external.report(&lease, Report::Completed { result, follow_ups: jobs, reached }).await?)
 }
 

@@ -145,7 +145,7 @@ pub(crate) async fn finish(
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let value = json_text(value);
-    let Admitted { jobs, room: _room } = follow_ups(enqueue.as_deref(), &lease, Some(&name), &app, &client).await?;
+    let Admitted { jobs, room: _room, .. } = follow_ups(enqueue.as_deref(), &lease, Some(&name), &app, &client).await?;
     app.external.finish_step(&lease, &name, value, jobs, &reached).await?;
     Ok(NoContent)
 }

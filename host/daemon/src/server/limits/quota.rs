@@ -3,14 +3,19 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use jobq_queue::TenantName;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// A limited number of units of a resource, such as requests or bytes. Each access token may use at most `share` units.
 /// Clients without a token are limited only by the total.
+///
+/// There may be thousands of tenants, so each may use only an eighth of the total, and together they leave a quarter.
 pub(crate) struct Quota {
     share: u32,
+    tenant_share: u32,
     all: Arc<Semaphore>,
+    tenants: Arc<Semaphore>,
     by_token: Mutex<HashMap<String, Arc<Semaphore>>>,
 }
 
@@ -26,15 +31,20 @@ impl Quota {
     }
 
     pub(crate) fn with_share(total: u32, share: u32) -> Self {
-        Self { share, all: Arc::new(Semaphore::new(total as usize)), by_token: Mutex::default() }
+        Self {
+            share,
+            tenant_share: share.min(total / 8),
+            all: semaphore(total),
+            tenants: semaphore(total / 4 * 3),
+            by_token: Mutex::default(),
+        }
     }
 
     /// Waits until `units` are available, and takes them. A request for more than `share` takes only `share`, because
     /// it could otherwise never succeed.
     pub(crate) async fn acquire(&self, token: Option<&str>, units: usize) -> Permit {
-        let units = self.capped(units);
         let mut held = Vec::new();
-        for semaphore in self.semaphores(token) {
+        for (semaphore, units) in self.needs(token, units) {
             // Acquiring can't fail, because the semaphores are never closed.
             if let Ok(permit) = semaphore.acquire_many_owned(units).await {
                 held.push(permit);
@@ -45,24 +55,45 @@ impl Quota {
 
     /// Like [`acquire`](Self::acquire), but returns `None` instead of waiting.
     pub(crate) fn try_acquire(&self, token: Option<&str>, units: usize) -> Option<Permit> {
-        let units = self.capped(units);
         let mut held = Vec::new();
-        for semaphore in self.semaphores(token) {
+        for (semaphore, units) in self.needs(token, units) {
             held.push(semaphore.try_acquire_many_owned(units).ok()?);
         }
         Some(Permit { _held: held })
     }
 
-    fn capped(&self, units: usize) -> u32 {
-        u32::try_from(units).unwrap_or(u32::MAX).min(self.share)
+    /// Returns the semaphores that a request must acquire, in order, each with its number of units. The token's own
+    /// semaphore comes first, so that requests beyond its share wait there, and not in the line that all tokens share.
+    fn needs(&self, token: Option<&str>, units: usize) -> Vec<(Arc<Semaphore>, u32)> {
+        let units = u32::try_from(units).unwrap_or(u32::MAX).min(self.share);
+        let all = (self.all.clone(), units);
+        let Some(name) = token else { return vec![all] };
+        if TenantName::of_token(name).is_none() {
+            return vec![(self.own(name, self.share), units), all];
+        }
+        let own = (self.own(name, self.tenant_share), units.min(self.tenant_share));
+        vec![own, (self.tenants.clone(), units), all]
     }
 
-    /// Returns the semaphores that a request must acquire, in order. The token's own semaphore comes first, so that
-    /// requests beyond its share wait there, and not in the line that all tokens share.
-    fn semaphores(&self, token: Option<&str>) -> Vec<Arc<Semaphore>> {
-        let Some(name) = token else { return vec![self.all.clone()] };
-        let new_share = || Arc::new(Semaphore::new(self.share as usize));
-        let own = self.by_token.lock().entry(name.to_owned()).or_insert_with(new_share).clone();
-        vec![own, self.all.clone()]
+    fn own(&self, token: &str, share: u32) -> Arc<Semaphore> {
+        self.by_token.lock().entry(token.to_owned()).or_insert_with(|| semaphore(share)).clone()
+    }
+}
+
+fn semaphore(units: u32) -> Arc<Semaphore> {
+    Arc::new(Semaphore::new(units as usize))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_tenant_leaves_room_for_other_tenants_and_all_of_them_for_the_operator() {
+        let quota = Quota::new(128);
+        let take_all = |token: &str| Vec::from_iter(std::iter::from_fn(|| quota.try_acquire(Some(token), 1)));
+        let held: Vec<Vec<Permit>> = (0..7).map(|number| take_all(&format!("tenant:t{number}"))).collect();
+        assert_eq!(Vec::from_iter(held.iter().map(Vec::len)), [16, 16, 16, 16, 16, 16, 0]);
+        assert_eq!(take_all("operator").len(), 32);
     }
 }

@@ -118,6 +118,7 @@ pub(in crate::server) const WHY: &str = "\
 | `parents` | is waiting for its dependencies |
 | `sleep`, `signal`, `jobs`, `backoff` | is suspended until a sleep ends, a signal arrives, other jobs finish, or the next try of a step is due |
 | `not_due`, `retry` | is scheduled for later, or is waiting for a retry |
+| `suspended`, `tenant_limit` | belongs to a tenant that is suspended, or is throttled by its plan |
 | `paused`, `type_limit`, `group_limit` | is of a paused type, or its type or group is throttled |
 | `group_held` | is in a group that a `retry_after` has put on hold |
 | `daemon_gone` | was running on a daemon that has disappeared |
@@ -160,9 +161,20 @@ If the response has `\"suspended\": true`, drop the job without a report. When t
 handler and repeat this request to get the outcome. The daemon doesn't detect a reused `name` here.";
 
 pub(in crate::server) const DEPLOY: &str = "\
-The type must match a pattern in the daemon's settings, such as `[jobs.\"acme.*\"]`, which is its ceiling. The response \
-comes once the code has loaded. Every job that is claimed after that runs on this version, on any daemon. A deployment \
-that fails changes nothing.
+The type must belong to a tenant, or match a pattern in the daemon's settings, such as `[jobs.\"shop.*\"]`. The plan or \
+the pattern's table is its ceiling. The response comes once the code has loaded. Every job that is claimed after that \
+runs on this version, on any daemon. A deployment that fails changes nothing.
 
-The error is 403 `over_ceiling` if a setting exceeds the ceiling, 409 if a file defines the type, 413 if the code is too \
-large, and 422 `invalid_code` if it doesn't load. A daemon without tokens refuses every deployment.";
+The error is 403 `over_ceiling` if a setting exceeds the ceiling, 409 if a file defines the type or its tenant is \
+suspended, 413 if the code is too large, and 422 `invalid_code` if it doesn't load. A daemon without tokens refuses every \
+deployment.";
+
+pub(in crate::server) const PUT_TENANT: &str = "\
+A new tenant needs a `plan`, and the response then has its `token`. A change reaches every daemon within two seconds.
+
+The error is 400 for an unknown plan, and 409 if the name overlaps the operator's job types or the tenant is being \
+erased. A daemon without tokens refuses every request about tenants.";
+
+pub(in crate::server) const ERASE_TENANT: &str = "\
+Deletes the tenant with its jobs, code, secrets and schedules, and responds once they are gone. If the request or the \
+daemon fails first, the daemons finish the erasure by themselves. Until then, the tenant has `erasing` set.";

@@ -1,21 +1,22 @@
 //! Authorisation: the roles and job types of a request's token.
 
-use super::parameters::Parameters;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::header::{AUTHORIZATION, HeaderMap};
 use axum::http::request::Parts;
-use jobq_queue::{Daemon, TypePattern, TypeSet};
+use jobq_queue::{Daemon, Digest, TenantName, Timestamp, TypePattern, TypeSet};
 use jobq_worker::authorization::Token;
-use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 
-use crate::config::{AccessToken, Role};
+use super::parameters::Parameters;
+use crate::config::{AccessToken, Role, Settings};
 use crate::server::problem::Problem;
 use crate::server::transport::peer::Peer;
+
+/// The roles of a tenant's token, which apply to the tenant's own job types.
+const TENANT_ROLES: [Role; 5] = [Role::Read, Role::Enqueue, Role::Signal, Role::Deploy, Role::Operate];
 
 /// The sender of a request, stored in its extensions.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,7 +26,12 @@ pub(crate) enum Client {
     /// A client without a valid token.
     Anonymous,
     /// The holder of a token.
-    Known { name: Arc<str>, token: AccessToken },
+    Known {
+        name: Arc<str>,
+        token: AccessToken,
+        /// If the token is a tenant's, when that tenant was created. This tells it from an erased one of the same name.
+        tenant_since: Option<Timestamp>,
+    },
 }
 
 impl Client {
@@ -34,8 +40,8 @@ impl Client {
     /// If no tokens are configured, only local clients get access, and remote clients are `Anonymous`. This matters
     /// when a reload removes all tokens, because the daemon keeps listening on its public address until it is
     /// restarted.
-    pub(crate) fn of(headers: &HeaderMap, peer: Option<&Peer>, tokens: &BTreeMap<String, AccessToken>) -> Self {
-        if tokens.is_empty() {
+    pub(crate) fn of(headers: &HeaderMap, peer: Option<&Peer>, settings: &Settings) -> Self {
+        if settings.server.tokens.is_empty() {
             let is_local = peer.is_some_and(|Peer(address)| address.to_canonical().is_loopback());
             return if is_local { Self::Anyone } else { Self::Anonymous };
         }
@@ -44,18 +50,21 @@ impl Client {
             && let Some((scheme, token)) = value.split_once(' ')
             && scheme.eq_ignore_ascii_case("bearer")
         {
-            return Self::holding(&Sha256::digest(token.trim()), tokens);
+            return Self::holding(Digest::of(token.trim().as_bytes()), settings);
         }
         Self::Anonymous
     }
 
-    /// Identifies the client whose token has this SHA-256. Digests are compared in constant time.
-    fn holding(digest: &[u8], tokens: &BTreeMap<String, AccessToken>) -> Self {
-        let known = tokens.iter().find(|(_, known)| known.sha256.ct_eq(digest).into());
-        match known {
-            Some((name, token)) => Self::Known { name: name.as_str().into(), token: token.clone() },
-            None => Self::Anonymous,
+    /// Identifies the client whose token has this SHA-256.
+    fn holding(digest: Digest, settings: &Settings) -> Self {
+        let configured = settings.server.tokens.iter().find(|(_, known)| known.sha256.ct_eq(&digest.0).into());
+        if let Some((name, token)) = configured {
+            return Self::Known { name: name.as_str().into(), token: token.clone(), tenant_since: None };
         }
+        let Some(tenant) = settings.worker.job_types.tenants.holding(&digest) else { return Self::Anonymous };
+        let types = Some(TypeSet::from_iter([tenant.name.types()]));
+        let token = AccessToken { sha256: digest.0, roles: TENANT_ROLES.to_vec(), types };
+        Self::Known { name: tenant.name.token_name().into(), token, tenant_since: Some(tenant.created_at) }
     }
 
     /// Refuses a client that lacks this role.
@@ -65,8 +74,7 @@ impl Client {
             Self::Known { token, .. } if token.roles.contains(&role) => Ok(()),
             Self::Known { name, .. } => {
                 let detail = format!("the token `{name}` lacks the role `{}`", role.as_str());
-                let hint = format!("add it to `roles` in [server.tokens.{name}] of jobq.toml");
-                Err(Problem::forbidden(detail).hint(hint))
+                Err(lacking(name, "roles", detail))
             }
             Self::Anonymous => {
                 let detail = "the token is missing, unknown or revoked";
@@ -80,6 +88,11 @@ impl Client {
     /// when the token's secret is rotated.
     pub(crate) fn name(&self) -> Option<&str> {
         if let Self::Known { name, .. } = self { Some(name) } else { None }
+    }
+
+    /// Returns the tenant whose token the client holds.
+    pub(crate) fn tenant(&self) -> Option<TenantName> {
+        TenantName::of_token(self.name()?)
     }
 
     /// Returns the job types that the client is limited to, or `None` if it isn't limited.
@@ -149,8 +162,7 @@ impl Client {
         if self.covers(job_type) {
             return Ok(());
         }
-        let problem = Problem::forbidden(format!("the token `{name}` may not use the job type `{job_type}`"));
-        Err(problem.hint(format!("add it to `types` in [server.tokens.{name}] of jobq.toml")))
+        Err(lacking(name, "types", format!("the token `{name}` may not use the job type `{job_type}`")))
     }
 
     /// Refuses a client that is limited to some job types.
@@ -161,16 +173,26 @@ impl Client {
         }
         let detail =
             format!("the token `{name}` is limited to some job types, and this request concerns the whole queue");
-        Err(Problem::forbidden(detail).hint("use a token without `types`"))
+        let hint = if self.tenant().is_some() { "use an operator's token" } else { "use a token without `types`" };
+        Err(Problem::forbidden(detail).hint(hint))
     }
 
-    /// Identifies the client again after a reload has replaced the configured tokens with `tokens`.
-    pub(crate) fn after_reload(&self, tokens: &BTreeMap<String, AccessToken>) -> Self {
+    /// Identifies the client again after a reload, or a change to the tenants.
+    pub(crate) fn again(&self, settings: &Settings) -> Self {
         match self {
-            Self::Anyone if tokens.is_empty() => Self::Anyone,
-            Self::Known { token, .. } => Self::holding(&token.sha256, tokens),
+            Self::Anyone if settings.server.tokens.is_empty() => Self::Anyone,
+            Self::Known { token, .. } => Self::holding(Digest(token.sha256), settings),
             _ => Self::Anonymous,
         }
+    }
+}
+
+/// Returns the problem for a token whose list `key` lacks what a request needs.
+fn lacking(token_name: &str, key: &str, detail: String) -> Problem {
+    let problem = Problem::forbidden(detail);
+    match TenantName::of_token(token_name) {
+        Some(tenant) => problem.hint(format!("a tenant's token is valid only for its own types, `{}`", tenant.types())),
+        None => problem.hint(format!("add it to `{key}` in [server.tokens.{token_name}] of jobq.toml")),
     }
 }
 
@@ -184,14 +206,20 @@ impl<S: Sync> FromRequestParts<S> for Client {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use super::*;
+    use crate::config::{self, Environment};
+
+    fn settings(text: &str) -> Settings {
+        config::check(text, "jobq.toml", Path::new(""), &Environment::default()).unwrap()
+    }
 
     fn client(authorization: Option<&str>) -> Client {
-        let sha256 = Sha256::digest("open sesame").into();
-        let tokens =
-            BTreeMap::from([("ci".to_owned(), AccessToken { sha256, roles: vec![Role::Enqueue], types: None })]);
+        let sha256 = Digest::of(b"open sesame");
+        let settings = settings(&format!("[server.tokens.ci]\nsha256 = '{sha256}'\nroles = ['enqueue']"));
         let headers = authorization.map(|value| (AUTHORIZATION, value.parse().unwrap()));
-        Client::of(&headers.into_iter().collect(), None, &tokens)
+        Client::of(&headers.into_iter().collect(), None, &settings)
     }
 
     #[test]
@@ -205,8 +233,7 @@ mod tests {
 
     #[test]
     fn without_tokens_only_this_machine_is_served() {
-        let from =
-            |address: &str| Client::of(&HeaderMap::new(), Some(&Peer(address.parse().unwrap())), &BTreeMap::new());
+        let from = |address: &str| Client::of(&HeaderMap::new(), Some(&Peer(address.parse().unwrap())), &settings(""));
         for local in ["127.0.0.1", "::1", "::ffff:127.0.0.1"] {
             assert_eq!(from(local), Client::Anyone, "{local}");
         }

@@ -52,6 +52,12 @@ pub(crate) async fn admit(
     next: Next,
 ) -> Result<Response, Problem> {
     policy.authorize(&client)?;
+    if let Some(tenant) = client.tenant()
+        && app.overlap(&tenant).is_some()
+    {
+        let problem = Problem::name_overlap(format!("the name `{tenant}` overlaps the operator's job types"));
+        return Err(problem.hint(format!("the operator finds the cause with `GET /v1/tenants/{tenant}`")));
+    }
     let mut revoked = Box::pin(revoked(app.clone(), policy, client.clone()));
     let (mut head, body) = request.into_parts();
     let slot = head.extensions.remove::<Arc<Slot>>();
@@ -108,19 +114,24 @@ async fn enter(
     Ok((bytes.into(), permits))
 }
 
-/// Waits until a reload removes or changes the client's token, and returns the problem that ends its open request.
+/// Waits until the client's token is removed or changed, and returns the problem that ends its open request.
 async fn revoked(app: Arc<App>, policy: Policy, client: Client) -> Problem {
     let mut settings = app.watch_settings();
+    let mut tenants = app.settings().worker.job_types.tenants.changes();
+    let is_tenant = client.tenant().is_some();
     loop {
-        let current = client.after_reload(&settings.borrow_and_update().server.tokens);
+        let current = client.again(&settings.borrow_and_update());
         if policy.role.is_some() && current != client {
             return match policy.authorize(&current) {
                 Ok(()) => Problem::unavailable("the token's permissions have changed", 1).hint("repeat the request"),
                 Err(problem) => problem,
             };
         }
-        // `changed` can't fail, because `app` owns the channel's sender.
-        _ = settings.changed().await;
+        // `changed` can't fail, because `app` owns the senders.
+        tokio::select! {
+            _ = settings.changed() => {}
+            _ = tenants.changed(), if is_tenant => {}
+        }
     }
 }
 

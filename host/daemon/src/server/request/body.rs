@@ -9,6 +9,7 @@ use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderMap};
 use http_body::Body as _;
 use http_body_util::BodyExt as _;
+use jobq_worker::JobTypes;
 use serde::de::DeserializeOwned;
 
 use super::access::Client;
@@ -101,9 +102,7 @@ pub(crate) async fn read_deployment(
     capacity: &Capacity,
     client: &Client,
 ) -> Result<(Vec<u8>, Option<Permit>), Problem> {
-    let ceilings = settings.worker.job_types.ceilings.iter();
-    let own = ceilings.filter(|(pattern, _)| !client.types_within((*pattern).clone()).is_empty());
-    let max_code = own.map(|(_, ceiling)| ceiling.max_code).max().unwrap_or(0);
+    let max_code = max_code(client, &settings.worker.job_types);
     // JSON escapes and Base64 make the code longer.
     let limit = 2 * max_code + BESIDES_CODE;
     read(body, limit, capacity, client.name()).await.map_err(|problem| {
@@ -112,6 +111,15 @@ pub(crate) async fn read_deployment(
         }
         Problem::too_large(format!("the request body is too large: `max_code` allows at most {max_code} bytes of code"))
     })
+}
+
+fn max_code(client: &Client, job_types: &JobTypes) -> usize {
+    if let Some(tenant) = client.tenant() {
+        return job_types.ceiling_of(tenant.types().as_str()).map_or(0, |(_, plan)| plan.max_code);
+    }
+    let covered = job_types.ceilings.iter().filter(|(pattern, _)| !client.types_within((*pattern).clone()).is_empty());
+    let ceilings = covered.map(|(_, ceiling)| ceiling).chain(job_types.plans.values());
+    ceilings.map(|ceiling| ceiling.max_code).max().unwrap_or(0)
 }
 
 fn too_large(limit: usize) -> Problem {

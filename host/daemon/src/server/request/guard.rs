@@ -8,15 +8,17 @@ use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::http::header::{
-    CACHE_CONTROL, CONTENT_SECURITY_POLICY, HOST, HeaderMap, HeaderName, HeaderValue, ORIGIN, REFERRER_POLICY,
-    X_CONTENT_TYPE_OPTIONS, X_FRAME_OPTIONS,
+    AUTHORIZATION, CACHE_CONTROL, CONTENT_SECURITY_POLICY, HOST, HeaderMap, HeaderName, HeaderValue, ORIGIN,
+    REFERRER_POLICY, X_CONTENT_TYPE_OPTIONS, X_FRAME_OPTIONS,
 };
+use axum::http::request::Parts;
 use axum::http::uri::Authority;
 use axum::http::{Method, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
 use super::access::Client;
+use crate::config::Settings;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 
@@ -30,12 +32,18 @@ pub(crate) const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-sit
 const RESOURCE_POLICY: HeaderName = HeaderName::from_static("cross-origin-resource-policy");
 
 /// Rejects cross-site requests, identifies the client, and adds browser security headers.
-pub(crate) async fn guard(State(app): State<Arc<App>>, mut request: Request, next: Next) -> Response {
+pub(crate) async fn guard(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
     let settings = app.settings();
-    let client = Client::of(request.headers(), request.extensions().get(), &settings.server.tokens);
-    request.extensions_mut().insert(client);
-    let mut response = match check(request.method(), request.uri(), request.headers(), &settings.server.hosts) {
-        Ok(()) => next.run(request).await,
+    let (mut head, body) = request.into_parts();
+    let client = match check(&head.method, &head.uri, &head.headers, &settings.server.hosts) {
+        Ok(()) => identify(&app, &head, &settings).await,
+        Err(problem) => Err(problem),
+    };
+    let mut response = match client {
+        Ok(client) => {
+            head.extensions.insert(client);
+            next.run(Request::from_parts(head, body)).await
+        }
         Err(problem) => problem.into_response(),
     };
 
@@ -45,6 +53,17 @@ pub(crate) async fn guard(State(app): State<Arc<App>>, mut request: Request, nex
     }
     add_security_headers(response.headers_mut());
     response
+}
+
+/// Identifies the sender of a request. A token that this daemon doesn't know may be one that another has just issued.
+async fn identify(app: &App, head: &Parts, settings: &Settings) -> Result<Client, Problem> {
+    let client = Client::of(&head.headers, head.extensions.get(), settings);
+    let may_be_tenant = head.headers.contains_key(AUTHORIZATION) && !settings.worker.job_types.plans.is_empty();
+    if client != Client::Anonymous || !may_be_tenant {
+        return Ok(client);
+    }
+    app.refresh_tenants().await?;
+    Ok(Client::of(&head.headers, head.extensions.get(), settings))
 }
 
 fn add_security_headers(headers: &mut HeaderMap) {

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::http::header::{HeaderMap, HeaderName};
-use jobq_queue::{Digest, Enqueued, KeyedResponse, NewJob, RequestKey, StoreError, with_lock_timeout};
+use jobq_queue::{
+    Digest, Enqueued, KeyedResponse, NewJob, RequestKey, StoreError, requiring_tenants, with_lock_timeout,
+};
 
 use super::access::Client;
 use super::new_jobs::Admitted;
@@ -24,7 +26,11 @@ pub(crate) fn key_of(headers: &HeaderMap, body: &[u8], client: &Client) -> Resul
         return Err(Problem::bad_request(format!("the `Idempotency-Key` header must have 1 to {MAX_KEY} characters")));
     }
     // NUL separates the token's name from the key unambiguously, because neither can contain it.
-    let owner = client.name().map(|name| format!("{name}\0")).unwrap_or_default();
+    let owner = match client {
+        Client::Known { name, tenant_since: Some(since), .. } => format!("{name} {}\0", since.as_millis()),
+        Client::Known { name, .. } => format!("{name}\0"),
+        Client::Anyone | Client::Anonymous => String::new(),
+    };
     Ok(Some(RequestKey { key: Digest::of(&[owner.as_bytes(), key.as_bytes()].concat()), body: Digest::of(body) }))
 }
 
@@ -41,13 +47,16 @@ pub(crate) async fn enqueue(
 ) -> Result<(Vec<Enqueued>, bool), Problem> {
     let response = match jobs {
         // `_room` keeps the jobs' reservation until they have been written.
-        Ok(Admitted { jobs, room: _room }) => match lock_timeout {
-            None => write(app, key, jobs).await?,
-            Some(timeout) => match with_lock_timeout(timeout, write(app, key, jobs)).await {
-                Err(StoreError::Busy) => replay(app, key).await?.ok_or_else(Problem::database_locked)?,
-                written => written?,
-            },
-        },
+        Ok(Admitted { jobs, room: _room, tenants }) => {
+            let write = requiring_tenants(tenants, write(app, key, jobs));
+            match lock_timeout {
+                None => write.await?,
+                Some(timeout) => match with_lock_timeout(timeout, write).await {
+                    Err(StoreError::Busy) => replay(app, key).await?.ok_or_else(Problem::database_locked)?,
+                    written => written?,
+                },
+            }
+        }
         Err(problem) if problem.is_forbidden() => return Err(problem),
         Err(problem) => replay(app, key).await?.ok_or(problem)?,
     };

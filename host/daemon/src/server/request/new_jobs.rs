@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
-use jobq_queue::{JobType, NewJob};
+use jobq_queue::{JobType, NewJob, TenantName};
 use jobq_worker::authorization::{Caller, Denial};
 use jobq_worker::{GateError, Room};
 
@@ -21,6 +21,8 @@ pub(crate) struct Admitted<'a> {
     pub(crate) jobs: Vec<NewJob>,
     /// Their room under `max_pending`. Keep it until they have been written.
     pub(crate) room: Rooms<'a>,
+    /// The tenants that own their types.
+    pub(crate) tenants: Vec<TenantName>,
 }
 
 /// Room under the `max_pending` of the server, and under that of each pattern.
@@ -33,6 +35,8 @@ pub(crate) struct Rooms<'a> {
 /// Authorises `jobs`, and reserves room for them in the queue.
 pub(crate) async fn admit<'a>(app: &'a App, caller: &Caller, jobs: Vec<NewJob>) -> Result<Admitted<'a>, Problem> {
     let settings = app.settings();
+    let token = if let Caller::Client(token) = caller { Some(token.name.as_str()) } else { None };
+    let tenants = app.tenants_of(token, jobs.iter().map(|job| job.job_type.as_str()));
     authorize_all(caller, &jobs, &*app.reads, &settings).await?;
     if matches!(caller, Caller::Client(_)) && settings.queue.database.file().is_some() {
         disk_reserve::check(app.gate.disk().await, &jobs, &settings)?;
@@ -44,7 +48,7 @@ pub(crate) async fn admit<'a>(app: &'a App, caller: &Caller, jobs: Vec<NewJob>) 
         room = Some(app.backlog.reserve(app.reads.clone(), jobs.len() as u64, limit).await?);
     }
     let patterns = reserve_in_patterns(app, caller, &jobs).await?;
-    Ok(Admitted { jobs, room: Rooms { _server: room, _patterns: patterns } })
+    Ok(Admitted { jobs, room: Rooms { _server: room, _patterns: patterns }, tenants })
 }
 
 async fn reserve_in_patterns(app: &App, caller: &Caller, jobs: &[NewJob]) -> Result<Vec<Room>, GateError> {
@@ -88,7 +92,11 @@ impl From<Denial> for Problem {
     fn from(denial: Denial) -> Self {
         let detail = denial.to_string();
         match &denial {
-            Denial::TypeOfToken { .. } => Self::forbidden(detail).hint(denial.hint().unwrap_or_default()),
+            Denial::TypeOfToken { .. } => match denial.hint() {
+                Some(hint) => Self::forbidden(detail).hint(hint),
+                None => Self::forbidden(detail),
+            },
+            Denial::Suspended(_) => Self::new(StatusCode::CONFLICT, "suspended", detail),
             Denial::OverCeiling { .. } => Self::new(StatusCode::FORBIDDEN, "over_ceiling", detail),
             Denial::DiskReserve { .. } => Self::too_many_requests(detail, 60).hint(denial.hint().unwrap_or_default()),
             Denial::PatternFull { .. } => {

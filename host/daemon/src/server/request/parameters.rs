@@ -66,6 +66,14 @@ impl Parameters {
         })
     }
 
+    /// Takes the parameter `limit`, which must be from 1 to `max`.
+    pub(crate) fn page_size(&mut self, max: usize) -> Result<Option<usize>, Problem> {
+        self.parsed("limit", |text| match text.parse() {
+            Ok(limit) if (1..=max).contains(&limit) => Ok(limit),
+            _ => Err(format!("`{text}` is not a number from 1 to {max}")),
+        })
+    }
+
     /// Takes a parameter that is `true` or `false`. It is false if it is absent.
     pub(crate) fn flag(&mut self, name: &'static str) -> Result<bool, Problem> {
         Ok(self.word(name, &[("true", true), ("false", false)])?.unwrap_or(false))

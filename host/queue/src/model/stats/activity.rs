@@ -37,6 +37,9 @@ impl Activity {
     /// The maximum number of types that are tracked individually. A type that has been idle for a week frees its place.
     pub const MAX_TYPES: u64 = 200;
 
+    /// A tenant's type is tracked only if fewer types than this are, which keeps the other places for the operator's.
+    pub(crate) const MAX_TYPES_FOR_TENANTS: u64 = 100;
+
     /// Adds the activity of another period.
     pub fn merge(&mut self, other: &Self) {
         self.enqueued = self.enqueued.saturating_add(other.enqueued);
@@ -173,8 +176,8 @@ impl Tally {
         self.count(now, job_type, |activity| *activity.ended.entry(outcome).or_default() += 1);
     }
 
-    /// Adds what a cancelled attempt has consumed, which its worker reports after the attempt was counted.
-    pub fn add_cancelled(&mut self, receipt: &Receipt, now: Timestamp) {
+    /// Adds what a cancelled or lost attempt has consumed, which its worker reports after the attempt was counted.
+    pub fn add_late(&mut self, receipt: &Receipt, now: Timestamp) {
         self.count(now, receipt.job_type.as_str(), |activity| activity.consume(receipt));
     }
 

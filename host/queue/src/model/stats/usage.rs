@@ -14,7 +14,7 @@ pub struct Usage {
     pub job_type: String,
     /// The number of attempts, with any outcome.
     pub attempts: u64,
-    /// Their total duration. That of a lost attempt is unknown, and isn't included.
+    /// Their total duration. That of an attempt whose daemon died is unknown, and isn't included.
     pub run_time: Duration,
     /// The fuel that they used.
     pub fuel: u64,

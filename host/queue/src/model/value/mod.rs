@@ -8,6 +8,7 @@ pub(crate) mod name;
 pub(crate) mod payload;
 pub(crate) mod table_name;
 pub(crate) mod tags;
+pub(crate) mod tenant_name;
 pub(crate) mod timestamp;
 pub(crate) mod trace_parent;
 pub(crate) mod type_pattern;

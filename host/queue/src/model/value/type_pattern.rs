@@ -34,6 +34,11 @@ impl TypePattern {
         Self("*".into())
     }
 
+    /// Returns `stem.*`. The caller has checked that this is a valid pattern.
+    pub(super) fn under(stem: &str) -> Self {
+        Self(format!("{stem}.*").into())
+    }
+
     /// Parses a job type, `PREFIX.*` or `*`.
     ///
     /// # Errors

@@ -23,8 +23,9 @@ pub(crate) trait ClaimBackend {
     /// Checks for pauses, limits, changed parents and the other rare conditions in a [`Survey`]. The planner calls this
     /// again whenever it has made more jobs claimable.
     ///
-    /// If any type in `claim` has limits or groups, this method must also take a lock that makes other claims for such
-    /// types wait until the transaction ends. Otherwise, concurrent claims could together exceed a limit (I16).
+    /// If any type or tenant in `claim` has limits or groups, this method must also take a lock that makes other claims
+    /// for such types wait until the transaction ends. Otherwise, concurrent claims could together exceed a limit
+    /// (I16).
     async fn survey(&mut self, claim: &Claim) -> Result<Survey>;
 
     /// Returns `false` if the latest survey has shown that the type has no claimable job with a group.

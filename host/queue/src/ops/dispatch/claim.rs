@@ -3,14 +3,17 @@
 //! This is the planner, which decides what to lease on both databases. [`ClaimBackend`] has the statements that differ.
 //! `docs/design/queue.md` follows an example through the stages of [`claim`].
 
+use std::collections::{HashMap, VecDeque};
+
 use super::backend::{ClaimBackend, ClaimPosition, Pick, Scan, Survey};
 use super::gates::Admission;
+use super::tenant_limits::TenantLimits;
 use super::type_claim::{self, TypeClaim};
 use super::{deferred, rates};
 use crate::ops::lifecycle::children;
 use crate::ops::set_aside;
 use crate::sql::Result;
-use crate::{Claim, Claimed, Claims, Exhausted, JobType};
+use crate::{Claim, Claimed, Claims, Exhausted, JobType, Timestamp, Turns};
 
 /// A claim returns early after failing to lease this many jobs, so that its transaction stays short.
 const MAX_MISSES: usize = 100;
@@ -40,7 +43,7 @@ pub(crate) async fn claim(mut db: impl ClaimBackend, claim: &Claim) -> Result<Cl
     // 4. Read the first due jobs of each type.
     type_claim::read_first_jobs(&db, &mut plan.types, claim.slots, survey).await?;
 
-    // 5. Lease jobs in claim order, and count the leased jobs against the rate limits.
+    // 5. Lease jobs in claim order and by turns, and count the leased jobs against the rate limits.
     let mut jobs = plan.lease(&db, claim, claim.slots).await?;
     while let Some(free_slots) = plan.rescan_past_locked(&db, claim, &jobs).await? {
         jobs.extend(plan.lease(&db, claim, free_slots).await?);
@@ -49,6 +52,7 @@ pub(crate) async fn claim(mut db: impl ClaimBackend, claim: &Claim) -> Result<Cl
         deferred::defer(db.tx(), of_type.jobs_to_defer()).await?;
         of_type.record_starts(db.tx(), &jobs).await?;
     }
+    plan.tenants.record_starts(db.tx(), &jobs).await?;
 
     // 6. Report which types have nothing more to claim, and until when.
     let has_locked = children.has_locked || plan.types.iter().any(|of_type| of_type.has_locked);
@@ -73,6 +77,9 @@ pub(crate) async fn precheck(mut db: impl ClaimBackend, claim: &Claim) -> Result
     }
 
     let mut plan = Plan::admit(&db, claim, survey).await?;
+    if plan.tenants.has_unstored_usage() {
+        return Ok(None);
+    }
     for of_type in &mut plan.types {
         if of_type.has_job_to_promote(db.tx().now()) {
             return Ok(None);
@@ -105,13 +112,16 @@ struct Plan<B: ClaimBackend> {
     limited: Vec<JobType>,
     /// The types for which the latest batch leased fewer jobs than were picked.
     missed: Vec<JobType>,
+    tenants: TenantLimits,
+    /// Whose turn is next, and how many more jobs each tenant may get.
+    turns: Turns,
 }
 
 impl<B: ClaimBackend> Plan<B> {
     async fn admit(db: &B, claim: &Claim, survey: Survey) -> Result<Self> {
         let admission = Admission::read(db.tx(), claim, survey).await?;
 
-        let mut exhausted = admission.paused;
+        let mut exhausted = admission.closed;
         for (job_type, until) in admission.throttled {
             exhausted.push(type_claim::report_throttled(db, &job_type, until, survey).await?);
         }
@@ -121,7 +131,9 @@ impl<B: ClaimBackend> Plan<B> {
             let next_deferred = db.next_deferred(&want.job_type).await?;
             types.push(TypeClaim::new(want, limited, next_deferred));
         }
-        Ok(Self { types, exhausted, limited: admission.limited, missed: Vec::new() })
+        let Admission { limited, tenants, .. } = admission;
+        let turns = tenants.restrict(claim.turns.clone(), db.tx().now());
+        Ok(Self { types, exhausted, limited, missed: Vec::new(), tenants, turns })
     }
 
     /// Makes the deferred jobs that have become due claimable again. Returns whether there were any.
@@ -152,28 +164,31 @@ impl<B: ClaimBackend> Plan<B> {
         Ok(())
     }
 
-    /// Repeatedly leases the job that comes first in claim order across all types, until no type has both a due job and
-    /// room for it.
+    /// Repeatedly leases the job that [comes next](next_job), until no type has both a due job and room for it.
     async fn lease(&mut self, db: &B, claim: &Claim, mut free_slots: usize) -> Result<Vec<Claimed>> {
         let mut jobs = Vec::new();
         let mut picks = Vec::new();
         let mut misses = 0;
 
         while misses < MAX_MISSES
-            && let Some((of_type, position)) = self.next_job(free_slots)
+            && let Some((of_type, position)) = next_job(&mut self.types, &self.turns, free_slots)
         {
             let leased = if of_type.scan.due.front() != Some(&position) {
                 // Jobs with a group are never batched, because each lease decides which group's job comes next.
                 of_type.lease_grouped(db, claim, &mut free_slots).await?
             } else if B::BATCHES_LEASES {
                 of_type.pick_ungrouped(&mut free_slots);
+                self.turns.take(of_type.want.job_type.as_str());
                 picks.push(Pick { job_type: of_type.want.job_type.clone(), position, index: jobs.len() + picks.len() });
                 continue;
             } else {
                 of_type.lease_ungrouped(db, claim, &mut free_slots).await?
             };
             match leased {
-                Some(job) => jobs.push(job),
+                Some(job) => {
+                    self.turns.take(job.job_type.as_str());
+                    jobs.push(job);
+                }
                 None => misses += 1,
             }
         }
@@ -184,32 +199,22 @@ impl<B: ClaimBackend> Plan<B> {
         Ok(jobs)
     }
 
-    /// Returns the job that comes first in claim order, together with its type. Only the types that have room for
-    /// another job are considered.
-    fn next_job(&mut self, free_slots: usize) -> Option<(&mut TypeClaim<B>, ClaimPosition)> {
-        self.types
-            .iter_mut()
-            .filter(|of_type| of_type.want.is_open(free_slots))
-            .filter_map(|of_type| of_type.first().map(|position| (of_type, position)))
-            .min_by_key(|(_, position)| *position)
-    }
-
     /// Leases the picked jobs in one batch. `jobs` holds the jobs that were leased one by one, and the batch is merged
-    /// into it in claim order.
+    /// into it in the order of the picks.
     async fn lease_picks(&mut self, db: &B, claim: &Claim, picks: &[Pick], jobs: &mut Vec<Claimed>) -> Result<()> {
-        let batch = db.lease_batch(claim, picks).await?;
-
-        for of_type in &mut self.types {
-            let job_type = &of_type.want.job_type;
-            let picked = picks.iter().filter(|pick| pick.job_type == *job_type).count();
-            let leased = batch.iter().filter(|job| job.job_type == *job_type).count();
-            if leased < picked {
-                self.missed.push(job_type.clone());
-            }
+        let mut batch: HashMap<JobType, VecDeque<Claimed>> = HashMap::new();
+        for job in db.lease_batch(claim, picks).await? {
+            batch.entry(job.job_type.clone()).or_default().push_back(job);
         }
 
-        for (pick, job) in picks.iter().zip(batch) {
-            jobs.insert(pick.index, job);
+        let mut misses = 0;
+        for pick in picks {
+            if let Some(job) = batch.get_mut(&pick.job_type).and_then(VecDeque::pop_front) {
+                jobs.insert(pick.index - misses, job);
+            } else {
+                self.missed.push(pick.job_type.clone());
+                misses += 1;
+            }
         }
         Ok(())
     }
@@ -222,7 +227,7 @@ impl<B: ClaimBackend> Plan<B> {
         if missed.is_empty() {
             return Ok(None);
         }
-        let free_slots = self.count_again(claim, leased);
+        let free_slots = self.count_again(claim, leased, db.tx().now());
 
         let mut scans = Vec::new();
         for of_type in &mut self.types {
@@ -245,13 +250,15 @@ impl<B: ClaimBackend> Plan<B> {
         Ok(Some(free_slots))
     }
 
-    /// Counts only the `leased` jobs against each type's `want`, and returns how many slots are free.
-    fn count_again(&mut self, claim: &Claim, leased: &[Claimed]) -> usize {
+    /// Counts only the `leased` jobs against each type's `want` and the turns, and returns how many slots are free.
+    fn count_again(&mut self, claim: &Claim, leased: &[Claimed], now: Timestamp) -> usize {
         let mut free_slots = claim.slots;
+        self.turns = self.tenants.restrict(claim.turns.clone(), now);
         for of_type in &mut self.types {
             of_type.want = of_type.admitted.clone();
         }
         for job in leased {
+            self.turns.take(job.job_type.as_str());
             if let Some(of_type) = self.types.iter_mut().find(|of_type| of_type.want.job_type == job.job_type) {
                 of_type.want.take_one(&mut free_slots);
             }
@@ -273,4 +280,20 @@ impl<B: ClaimBackend> Plan<B> {
         let refusal = set_aside::newly_refused(db.tx()).await?;
         Ok(Claims { jobs, exhausted, limited, refusal })
     }
+}
+
+/// Returns the job to lease next, with its type: of the jobs with the highest priority, the first in claim order of the
+/// owner whose turn it is. Only the types that have room for another job are considered.
+fn next_job<'t, B: ClaimBackend>(
+    types: &'t mut [TypeClaim<B>],
+    turns: &Turns,
+    free_slots: usize,
+) -> Option<(&'t mut TypeClaim<B>, ClaimPosition)> {
+    let candidates = types.iter_mut().filter(|of_type| of_type.want.is_open(free_slots)).filter_map(|of_type| {
+        let position = of_type.first()?;
+        let place = turns.place(of_type.want.job_type.as_str(), position.priority())?;
+        Some((of_type, position, place))
+    });
+    let (of_type, position, _) = candidates.min_by_key(|&(_, position, place)| (place, position))?;
+    Some((of_type, position))
 }

@@ -1,17 +1,12 @@
 //! Checks pauses and limits in the claim's transaction, so that they are exact across daemons.
 
-use std::collections::HashMap;
-
 use super::backend::Survey;
+use super::running::Running;
+use super::tenant_limits::TenantLimits;
 use super::{rates, types};
-use crate::ops::indexes::from_index;
 use crate::policy::limits::{Gate, Usage};
-use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::sql::{Result, Tx};
 use crate::{Claim, Exhausted, JobType, Quota, Timestamp, TypeLimits, TypeStates, Want};
-
-/// Counts the running jobs of each type. SQLite returns one row per job instead, because `GROUP BY` would need a sort.
-const RUNNING: Sql =
-    sql!("SELECT type, {sqlite: 1} {postgres: count(*)} AS running", from_index!(running), "{postgres: GROUP BY type}");
 
 /// The types that a claim asks for, divided into those that may take a job and those that may not.
 #[derive(Default)]
@@ -19,12 +14,14 @@ pub(crate) struct Admission {
     /// The types that may take a job, with their limits if they have any. Each `Want` has been reduced to the number of
     /// jobs that those limits allow.
     pub(crate) open: Vec<(Want, Option<Limited>)>,
-    pub(crate) paused: Vec<Exhausted>,
+    /// The types that are paused, or whose tenant has reached its limits.
+    pub(crate) closed: Vec<Exhausted>,
     /// The types that have reached their limits. The time is when the rate allows another start, or `None` if a running
     /// job has to end first.
     pub(crate) throttled: Vec<(JobType, Option<Timestamp>)>,
     /// All types that have limits and aren't paused.
     pub(crate) limited: Vec<JobType>,
+    pub(crate) tenants: TenantLimits,
 }
 
 impl Admission {
@@ -33,13 +30,17 @@ impl Admission {
     pub(crate) async fn read(tx: &dyn Tx, claim: &Claim, survey: Survey) -> Result<Self> {
         let wanted = claim.wants.iter().map(|want| &want.job_type);
         let states = if survey.has_type_states { types::states_of(tx, wanted).await? } else { TypeStates::default() };
-        let mut admission = Self::default();
         let mut running = Running::default();
+        let tenants = TenantLimits::of_claim(tx, claim, &mut running).await?;
+        let mut admission = Self { tenants, ..Self::default() };
         for want in claim.wants.iter().filter(|want| want.is_open(claim.slots)) {
             let job_type = &want.job_type;
             let limits = states.by_type.get(job_type.as_str()).map(|state| state.limits).unwrap_or_default();
             if let Some(pause) = states.pause_of(job_type.as_str()) {
-                admission.paused.push(Exhausted::until(job_type, pause.until, tx.now(), false));
+                admission.closed.push(Exhausted::until(job_type, pause.until, tx.now(), false));
+            } else if let Gate::Closed(until) = admission.tenants.gate(job_type, tx.now()) {
+                // A worker wants a tenant's type only if it has had due jobs, so this doesn't look for one.
+                admission.closed.push(Exhausted::until(job_type, until, tx.now(), until.is_some()));
             } else if limits.is_unlimited() {
                 admission.open.push((want.clone(), None));
             } else {
@@ -64,23 +65,6 @@ impl Admission {
     }
 }
 
-/// The number of running jobs of each type, read when it is first needed.
-#[derive(Default)]
-pub(super) struct Running(Option<HashMap<String, usize>>);
-
-impl Running {
-    async fn of(&mut self, tx: &dyn Tx, job_type: &JobType) -> Result<usize> {
-        if self.0.is_none() {
-            let counts = self.0.insert(HashMap::new());
-            let read = |row: &dyn Row| Ok((row.get("type")?, row.get("running")?));
-            for (name, count) in tx.all::<(String, usize)>(RUNNING, &[], read).await? {
-                *counts.entry(name).or_default() += count;
-            }
-        }
-        Ok(self.0.as_ref().and_then(|counts| counts.get(job_type.as_str())).copied().unwrap_or(0))
-    }
-}
-
 /// A type's limits and their current usage.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limited {
@@ -98,7 +82,7 @@ impl Limited {
         limits: TypeLimits,
         running: &mut Running,
     ) -> Result<Self> {
-        let running = if limits.total.max_running.is_some() { running.of(tx, job_type).await? } else { 0 };
+        let running = if limits.total.max_running.is_some() { running.of(tx, &job_type.into()).await? } else { 0 };
         let arrival = if limits.total.rate.is_some() { rates::of_type(tx, job_type).await? } else { None };
         Ok(Self { limits, usage: Usage { running, arrival, held_until: None }, stored_arrival: arrival })
     }
@@ -117,7 +101,7 @@ impl Limited {
         if self.usage.arrival == self.stored_arrival {
             return Ok(());
         }
-        rates::set(tx, job_type, None, self.usage.arrival, self.stored_arrival.is_none()).await
+        rates::set(tx, job_type.as_str(), None, self.usage.arrival, self.stored_arrival.is_none()).await
     }
 }
 

@@ -180,7 +180,7 @@ impl GroupScan {
         }
         let is_new = usage.arrival.is_none();
         self.quota.start(&mut usage, tx.now());
-        rates::set(tx, &self.job_type, Some(job), usage.arrival, is_new).await
+        rates::set(tx, self.job_type.as_str(), Some(job), usage.arrival, is_new).await
     }
 }
 

@@ -8,5 +8,7 @@ pub(crate) mod gates;
 pub(crate) mod groups;
 pub(crate) mod obstacle;
 pub(crate) mod rates;
+mod running;
+pub(crate) mod tenant_limits;
 pub(crate) mod type_claim;
 pub(crate) mod types;

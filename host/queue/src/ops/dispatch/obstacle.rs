@@ -1,6 +1,7 @@
 //! Explains why a waiting job can't be claimed.
 
-use super::gates::{Limited, Running};
+use super::gates::Limited;
+use super::running::Running;
 use super::{groups, types};
 use crate::ops::set_aside;
 use crate::policy::limits::Gate;

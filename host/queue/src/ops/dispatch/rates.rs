@@ -1,13 +1,16 @@
-//! Stores the usage of each rate limit. A type's own rate is stored with an empty `group_key`.
+//! Stores the usage of each rate limit. A type's own rate is stored with an empty `group_key`, and so is a
+//! tenant's, whose `type` is its pattern.
 //!
 //! The usage is one timestamp, the *arrival time*: when the next job would start if starts were evenly spaced. This is
 //! GCRA's theoretical arrival time, which [`crate::policy::limits`] explains.
+
+use std::collections::BTreeMap;
 
 use crate::policy::limits::micros;
 use crate::sql::{Result, Sql, Tx, sql};
 use crate::{JobRef, JobType, TypeLimits};
 
-const OF_TYPE: Sql = sql!(r#"SELECT arrival FROM "jobs__rates" WHERE type = $1 AND group_key = ''"#);
+const OF_TYPES: Sql = sql!(r#"SELECT type, arrival FROM "jobs__rates" WHERE type = ANY ($1) AND group_key = ''"#);
 
 /// Stores `$3` as the arrival time of one of the rates of the type `$1`. For a group's rate, `$2` is any job of that
 /// group. For the type's own rate, it is NULL.
@@ -68,7 +71,13 @@ pub(super) async fn follow_limits(tx: &dyn Tx, job_type: &JobType, limits: &Type
 }
 
 pub(super) async fn of_type(tx: &dyn Tx, job_type: &JobType) -> Result<Option<i64>> {
-    tx.first(OF_TYPE, &[job_type], |row| row.get("arrival")).await
+    tx.first(OF_TYPES, &[&vec![job_type]], |row| row.get("arrival")).await
+}
+
+/// Returns the arrival times of those of `names` that have one. Each name is a job type or a tenant's pattern.
+pub(super) async fn of_each(tx: &dyn Tx, names: &[String]) -> Result<BTreeMap<String, i64>> {
+    let arrivals = tx.all(OF_TYPES, &[&names], |row| Ok((row.get("type")?, row.get("arrival")?))).await?;
+    Ok(arrivals.into_iter().collect())
 }
 
 /// Stores the arrival time of one rate limit. If `group` is `None`, this is the limit of the whole type. Otherwise, it
@@ -76,12 +85,12 @@ pub(super) async fn of_type(tx: &dyn Tx, job_type: &JobType) -> Result<Option<i6
 /// a few expired rows are deleted as the new row is added.
 pub(super) async fn set(
     tx: &dyn Tx,
-    job_type: &JobType,
+    job_type: &str,
     group: Option<JobRef>,
     arrival: Option<i64>,
     is_new: bool,
 ) -> Result<()> {
-    tx.execute(SET, &[job_type, &group, &arrival]).await?;
+    tx.execute(SET, &[&job_type, &group, &arrival]).await?;
     if is_new {
         tx.execute(PRUNE, &[&micros(tx.now())]).await?;
     }

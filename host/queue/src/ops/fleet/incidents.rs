@@ -5,22 +5,43 @@
 
 use crate::ops::lifecycle::enqueue;
 use crate::ops::locks;
+use crate::ops::tenants::rows::tenant_of;
 use crate::sql::{Result, Row, Sql, Tx, sql};
-use crate::{HookAdvance, HookState, Incident, JobRef, PendingHookEvents};
+use crate::{HookAdvance, HookState, Incident, JobRef, PendingHookEvents, TenantName, Timestamp};
 
-/// Records that the job `$1` has died, with the first `$2` characters of its error, if any hooks exist. Jobs that
-/// deliver a hook's message are left out, so that a failing hook doesn't trigger itself.
+/// Records that the job `$1` has died, if any hooks exist. Jobs that deliver a hook's message are left out, so that a
+/// failing hook doesn't trigger itself.
+///
+/// The incident has the first `$2` characters of the job's error, unless the job is a tenant's. The hook's message
+/// would copy that text to where no erasure can reach it.
 const JOB_DIED: Sql = sql!(
     r#"
-    INSERT INTO "jobs__incidents" (at, type, subject, error)
-    SELECT $now, type, id, substr(error, 1, $2) FROM "jobs"
-    WHERE seq = $1 AND EXISTS (SELECT 1 FROM "jobs__hooks")
-      AND tags ->> {sqlite: '$."jobq.hook"'} {postgres: 'jobq.hook'} IS NULL"#
+    INSERT INTO "jobs__incidents" (at, type, subject, error, tenant, ordinal)
+    SELECT $now, type, id, CASE WHEN owner = '' THEN substr(error, 1, $2) END, owner,
+        (SELECT coalesce(max(ordinal), 0) + 1 FROM "jobs__incidents" WHERE tenant = owner)
+    FROM (SELECT type, id, error,"#,
+    tenant_of!("type"),
+    r#"AS owner FROM "jobs"
+          WHERE seq = $1 AND EXISTS (SELECT 1 FROM "jobs__hooks")
+            AND tags ->> {sqlite: '$."jobq.hook"'} {postgres: 'jobq.hook'} IS NULL) AS dead
+    RETURNING tenant, ordinal"#
 );
 
-/// Deletes the incidents whose number is `$1` or more behind the newest.
-const PRUNE: Sql =
-    sql!(r#"DELETE FROM "jobs__incidents" WHERE number <= (SELECT max(number) FROM "jobs__incidents") - $1"#);
+/// Deletes the incidents of the tenant `$1`, up to the ordinal `$2`.
+const PRUNE: Sql = sql!(r#"DELETE FROM "jobs__incidents" WHERE tenant = $1 AND ordinal <= $2"#);
+
+/// Makes the incidents of the tenant `$1` blank, and so old (`$2`) that no hook reports them.
+const BLANK: Sql = sql!(
+    r#"UPDATE "jobs__incidents" SET at = $2, type = '', subject = '', tenant = '', ordinal = 0 WHERE tenant = $1"#
+);
+
+/// Deletes the blank incidents, except for the last row of the table. SQLite would reuse its number, and a hook that is
+/// past that number would skip the next incident.
+const DELETE_BLANK: Sql = sql!(
+    r#"
+    DELETE FROM "jobs__incidents"
+    WHERE tenant = '' AND ordinal = 0 AND number < (SELECT max(number) FROM "jobs__incidents")"#
+);
 
 const STATE: Sql = sql!(r#"SELECT told, last_at, late_types FROM "jobs__hooks" WHERE name = $1"#);
 
@@ -47,10 +68,17 @@ const ADVANCE: Sql = sql!(
 
 pub(crate) async fn job_died(tx: &dyn Tx, job: JobRef) -> Result<()> {
     tx.execute(locks::INCIDENTS, &[]).await?;
-    if tx.execute(JOB_DIED, &[&job, &Incident::MAX_ERROR]).await? > 0 {
-        tx.execute(PRUNE, &[&Incident::KEPT]).await?;
+    let read = |row: &dyn Row| Ok((row.get::<String>("tenant")?, row.get::<i64>("ordinal")?));
+    if let Some((tenant, ordinal)) = tx.first(JOB_DIED, &[&job, &Incident::MAX_ERROR], read).await? {
+        let kept = if tenant.is_empty() { Incident::KEPT } else { Incident::KEPT_PER_TENANT };
+        tx.execute(PRUNE, &[&tenant, &(ordinal - kept)]).await?;
     }
     Ok(())
+}
+
+pub(crate) async fn erase(tx: &dyn Tx, tenant: &TenantName) -> Result<()> {
+    tx.execute(BLANK, &[tenant, &Timestamp::from_millis(0)]).await?;
+    tx.execute(DELETE_BLANK, &[]).await.map(drop)
 }
 
 pub(crate) async fn pending_events(tx: &dyn Tx, hook: &str) -> Result<PendingHookEvents> {

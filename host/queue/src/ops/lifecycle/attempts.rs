@@ -28,6 +28,9 @@ const COMPLETE_CANCELLED: Sql = sql!(
       AND EXISTS (SELECT 1 FROM "jobs" WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'cancelled')"#
 );
 
+/// Finds the attempt of the job `$1` with the token `$2`, if a plugin's receipt for it has been recorded.
+const HAS_RECEIPT: Sql = sql!(r#"SELECT 1 FROM "jobs__attempts" WHERE seq = $1 AND lease = $2 AND digest IS NOT NULL"#);
+
 /// Deletes all but the latest `$2` attempts of the job `$1`.
 const TRIM: Sql = sql!(
     r#"
@@ -119,16 +122,22 @@ impl Interrupted<'_> {
     }
 }
 
-/// Adds the resource usage and the last log lines to an attempt that ended because its job was cancelled. Does nothing
-/// if the lease ended for any other reason.
-pub(crate) async fn complete_cancelled(tx: &dyn Tx, receipt: &Receipt) -> Result<()> {
+/// Records an attempt that has ended after its lease.
+///
+/// If that was because its job was cancelled, the attempt's row gets its resource usage and its last log lines. What a
+/// plugin has consumed is also counted if its job has been deleted or claimed again, unless this repeats a receipt that
+/// has been recorded. Other receipts have no digest, so their repetitions couldn't be recognised.
+pub(crate) async fn add_late_receipt(tx: &dyn Tx, receipt: &Receipt) -> Result<()> {
     let Receipt { lease, attempt, duration, fuel, peak_memory, warm, digest, lines, .. } = receipt;
     let started_at = started_at(tx, receipt);
     let usage: Params<'_> =
         &[&lease.job, &lease.token, &lease.worker, &started_at, duration, fuel, peak_memory, digest, warm];
-    if tx.execute(COMPLETE_CANCELLED, usage).await? > 0 {
-        tx.tally().add_cancelled(receipt, tx.now());
+    let was_cancelled = tx.execute(COMPLETE_CANCELLED, usage).await? > 0;
+    if was_cancelled {
         logs::append(tx, lease, *attempt, lines).await?;
+    }
+    if was_cancelled || (digest.is_some() && !tx.exists(HAS_RECEIPT, &[&lease.job, &lease.token]).await?) {
+        tx.tally().add_late(receipt, tx.now());
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! The audit log of manual changes.
 
 use crate::sql::{AnyText, Result, Sql, Tx, column, sql};
-use crate::{Id, JobRef, ManualChange};
+use crate::{Id, JobRef, ManualChange, TenantName};
 
 const ADD: Sql = sql!(
     r#"
@@ -22,6 +22,10 @@ const OF_JOB: Sql = sql!(
     SELECT time, who, action, detail FROM "jobs__changes" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1) ORDER BY number"#
 );
 
+/// Deletes the changes to the queue as a whole whose detail contains `$1`.
+const ERASE: Sql =
+    sql!(r#"DELETE FROM "jobs__changes" WHERE seq = 0 AND {sqlite: instr} {postgres: strpos}(detail, $1) > 0"#);
+
 /// The `seq` under which changes to the queue as a whole are stored, such as pauses and deletions. No job has this
 /// number.
 const QUEUE: JobRef = JobRef::from_seq(0);
@@ -32,9 +36,18 @@ pub(crate) async fn add(tx: &dyn Tx, job: JobRef, action: &str, detail: &str) ->
     add_rows(tx, job, action, &[AnyText(detail)], ManualChange::KEPT).await
 }
 
-/// Records one change to the queue as a whole for each of `details`.
+/// Records one change to the queue as a whole for each of `details`. What a tenant does isn't recorded, because it
+/// could push the operator's changes out of the log.
 pub(crate) async fn add_to_queue(tx: &dyn Tx, action: &str, details: &[String]) -> Result<()> {
+    if tx.author().starts_with(TenantName::TOKEN_PREFIX) {
+        return Ok(());
+    }
     add_rows(tx, QUEUE, action, &column(details, |detail| AnyText(detail)), KEPT_FOR_QUEUE).await
+}
+
+/// Deletes the changes to the queue that mention one of a tenant's job types.
+pub(crate) async fn erase(tx: &dyn Tx, tenant: &TenantName) -> Result<()> {
+    tx.execute(ERASE, &[&format!("type {tenant}.")]).await.map(drop)
 }
 
 async fn add_rows(tx: &dyn Tx, job: JobRef, action: &str, details: &[AnyText<'_>], kept: usize) -> Result<()> {

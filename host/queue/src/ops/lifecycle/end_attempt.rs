@@ -180,8 +180,8 @@ pub(crate) async fn unclaim(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -
 
 /// Records an attempt that has ended.
 ///
-/// `is_held` says whether the attempt still had its lease. If it didn't, nothing is recorded, with one exception: if
-/// the job was cancelled, the resource usage and log lines are added to the existing record of the attempt.
+/// `is_held` says whether the attempt still had its lease. If it didn't, whoever ended the lease has recorded the
+/// attempt, and only [its usage](attempts::add_late_receipt) is added.
 async fn record(
     tx: &dyn Tx,
     is_held: bool,
@@ -190,7 +190,7 @@ async fn record(
     error: Option<&str>,
 ) -> Result<AttemptWrite> {
     if !is_held {
-        attempts::complete_cancelled(tx, receipt).await?;
+        attempts::add_late_receipt(tx, receipt).await?;
         return Ok(AttemptWrite::LeaseLost);
     }
     attempts::add_receipt(tx, receipt, outcome, error).await?;

@@ -17,7 +17,7 @@ use crate::policy::round_robin::Cursor;
 use crate::postgres::db::error;
 use crate::postgres::db::session::Session;
 use crate::sql::{Result, Sql, Tx, sql};
-use crate::{Claim, Claimed, Claims, Exhausted, JobRef, JobType, Timestamp, Want};
+use crate::{Claim, Claimed, Claims, Exhausted, JobRef, JobType, Quota, Timestamp, Want};
 
 /// Checks for everything that gives a claim extra work, in one round trip. `$1` is the current time, and `$2` lists the
 /// job types that the claim wants. The columns are:
@@ -109,7 +109,9 @@ impl ClaimBackend for PostgresClaim<'_> {
         let found = self.db.first(SURVEY, &[&self.db.now(), &names], |row| read_survey(row, &names)).await?;
         let (survey, wanted) = found.unwrap_or_default();
 
-        let needs_lock = wanted.have_limits || !wanted.with_groups.is_empty() || survey.is_clock_set_back;
+        let has_tenant_limits = claim.turns.tenants.values().any(|turn| turn.quota != Quota::default());
+        let needs_lock =
+            wanted.have_limits || has_tenant_limits || !wanted.with_groups.is_empty() || survey.is_clock_set_back;
         if needs_lock && !self.is_locked {
             self.db.execute(locks::LIMITS, &[]).await?;
             // Read the clock again. The claim that held the lock may have used a later timestamp than this claim's, and

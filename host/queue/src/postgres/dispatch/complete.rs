@@ -68,7 +68,7 @@ pub(crate) async fn many(tx: &dyn Tx, calls: &[(Receipt, String)]) -> Result<Vec
         } else {
             let Lease { job, token, worker } = &receipt.lease;
             fence::ensure_lost(tx, &[job, token, worker]).await?;
-            attempts::complete_cancelled(tx, receipt).await?;
+            attempts::add_late_receipt(tx, receipt).await?;
             written.push(AttemptWrite::LeaseLost);
         }
     }

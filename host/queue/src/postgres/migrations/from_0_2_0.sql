@@ -133,6 +133,23 @@ CREATE TABLE "jobs__lifetimes" (
 
 ALTER TABLE "jobs__attempts" ADD COLUMN warm boolean NOT NULL DEFAULT false;
 
+CREATE TABLE "jobs__tenants" (
+  name       text COLLATE "C" PRIMARY KEY,
+  plan       text NOT NULL,
+  token      bytea NOT NULL,                          -- SHA-256 of its token
+  suspended  boolean NOT NULL,
+  erasing    boolean NOT NULL,                        -- whether its erasure has begun
+  created_at timestamptz(3) NOT NULL,
+  revision   bigint NOT NULL                          -- the number of its latest change, among those of all tenants
+);
+
+CREATE INDEX "{jobs}__tenant_revision" ON "jobs__tenants" (revision);
+
+ALTER TABLE "jobs__incidents" ADD COLUMN tenant text COLLATE "C" NOT NULL DEFAULT '',
+  ADD COLUMN ordinal bigint NOT NULL DEFAULT 0;
+UPDATE "jobs__incidents" SET ordinal = number;
+CREATE INDEX "{jobs}__incident_order" ON "jobs__incidents" (tenant, ordinal);
+
 -- This combination is now refused. It ran one of the missed occurrences, as `last` does.
 UPDATE "jobs__schedules" SET missed = 'last' WHERE missed = 'all' AND overlap = 'skip';
 

@@ -478,6 +478,19 @@ CREATE TABLE "jobs__deployments" (
   PRIMARY KEY (type, number)
 );
 
+-- The customers that each own the job types under one prefix. The row with the empty name records the latest erasure.
+CREATE TABLE "jobs__tenants" (
+  name       text COLLATE "C" PRIMARY KEY,
+  plan       text NOT NULL,
+  token      bytea NOT NULL,                          -- SHA-256 of its token
+  suspended  boolean NOT NULL,
+  erasing    boolean NOT NULL,                        -- whether its erasure has begun
+  created_at timestamptz(3) NOT NULL,
+  revision   bigint NOT NULL                          -- the number of its latest change, among those of all tenants
+);
+
+CREATE INDEX "{jobs}__tenant_revision" ON "jobs__tenants" (revision);
+
 -- The latest versions of each type's handler, for the dashboard's deployment markers.
 CREATE TABLE "jobs__versions" (
   type         text COLLATE "C" NOT NULL,
@@ -486,14 +499,18 @@ CREATE TABLE "jobs__versions" (
   PRIMARY KEY (type, digest)
 );
 
--- The last 10,000 dead jobs, recorded only while there are hooks to report them.
+-- The last 100 dead jobs of each tenant and the last 10,000 others, recorded only while there are hooks to report them.
 CREATE TABLE "jobs__incidents" (
   number  bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
   at      timestamptz(3) NOT NULL,
   type    text NOT NULL,
   subject text NOT NULL,                              -- the id of the job
-  error   text
+  error   text,
+  tenant  text COLLATE "C" NOT NULL DEFAULT '',       -- '': the job isn't a tenant's
+  ordinal bigint NOT NULL DEFAULT 0                   -- counts the incidents that have the same tenant
 );
+
+CREATE INDEX "{jobs}__incident_order" ON "jobs__incidents" (tenant, ordinal);
 
 -- What each hook has reported so far.
 CREATE TABLE "jobs__hooks" (

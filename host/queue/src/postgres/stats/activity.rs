@@ -13,6 +13,7 @@ use super::usage;
 use crate::model::stats::activity::LEVELS;
 use crate::model::stats::activity_bytes;
 use crate::model::value::timestamp::millis;
+use crate::ops::tenants::rows::may_be_tracked;
 use crate::postgres::db::connection::Params;
 use crate::postgres::db::error::Result;
 use crate::postgres::db::session::Session;
@@ -94,21 +95,24 @@ pub(crate) async fn fold(db: &Session) -> Result<()> {
         add(db, &sums(periods)).await?;
     }
     let mut known = known_types(db).await?;
-    if known.len() as u64 >= Activity::MAX_TYPES && db.execute(PRUNE_TYPES, &[]).await? > 0 {
+    if known.len() as u64 >= Activity::MAX_TYPES_FOR_TENANTS && db.execute(PRUNE_TYPES, &[]).await? > 0 {
         known = known_types(db).await?;
     }
     let known_list: Vec<&str> = known.iter().map(String::as_str).chain([Activity::OTHER_TYPES]).collect();
     let scattered = db.all(SCATTERED, &[&known_list], read_row).await?;
     let mut periods = Vec::new();
     let mut renamed = Vec::new();
+    let mut untracked = BTreeSet::from([Activity::OTHER_TYPES.to_owned()]);
     for (length, mut period) in scattered {
         if !known.contains(&period.job_type) {
-            if (known.len() as u64) < Activity::MAX_TYPES && period.job_type != Activity::OTHER_TYPES {
+            if !untracked.contains(&period.job_type) && may_be_tracked(db, &period.job_type, known.len() as u64).await?
+            {
                 known.insert(period.job_type.clone());
                 let start = Activities::BEGINNING;
                 let activity = Activity::default();
                 periods.push((Duration::ZERO, ActivityPeriod { start, job_type: period.job_type.clone(), activity }));
             } else {
+                untracked.insert(period.job_type.clone());
                 if length == Activities::PERIOD {
                     renamed.push(period.clone());
                 }

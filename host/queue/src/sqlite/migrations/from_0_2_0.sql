@@ -85,6 +85,23 @@ CREATE TABLE "jobs__lifetimes" (
 
 ALTER TABLE "jobs__attempts" ADD COLUMN warm INTEGER NOT NULL DEFAULT 0;
 
+CREATE TABLE "jobs__tenants" (
+  name       TEXT PRIMARY KEY,
+  plan       TEXT NOT NULL,
+  token      BLOB NOT NULL,                           -- SHA-256 of its token
+  suspended  INTEGER NOT NULL,
+  erasing    INTEGER NOT NULL,                        -- whether its erasure has begun
+  created_at INTEGER NOT NULL,
+  revision   INTEGER NOT NULL                         -- the number of its latest change, among those of all tenants
+) STRICT, WITHOUT ROWID;
+
+CREATE INDEX "jobs__tenant_revision" ON "jobs__tenants" (revision);
+
+ALTER TABLE "jobs__incidents" ADD COLUMN tenant TEXT NOT NULL DEFAULT '';
+ALTER TABLE "jobs__incidents" ADD COLUMN ordinal INTEGER NOT NULL DEFAULT 0;
+UPDATE "jobs__incidents" SET ordinal = number;
+CREATE INDEX "jobs__incident_order" ON "jobs__incidents" (tenant, ordinal);
+
 -- This combination is now refused. It ran one of the missed occurrences, as `last` does.
 UPDATE "jobs__schedules" SET missed = 'last' WHERE missed = 'all' AND overlap = 'skip';
 

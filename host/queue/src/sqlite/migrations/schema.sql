@@ -453,6 +453,19 @@ CREATE TABLE "jobs__deployments" (
   PRIMARY KEY (type, number)
 ) STRICT;
 
+-- The customers that each own the job types under one prefix. The row with the empty name records the latest erasure.
+CREATE TABLE "jobs__tenants" (
+  name       TEXT PRIMARY KEY,
+  plan       TEXT NOT NULL,
+  token      BLOB NOT NULL,                           -- SHA-256 of its token
+  suspended  INTEGER NOT NULL,
+  erasing    INTEGER NOT NULL,                        -- whether its erasure has begun
+  created_at INTEGER NOT NULL,
+  revision   INTEGER NOT NULL                         -- the number of its latest change, among those of all tenants
+) STRICT, WITHOUT ROWID;
+
+CREATE INDEX "jobs__tenant_revision" ON "jobs__tenants" (revision);
+
 -- The latest versions of each type's handler, for the dashboard's deployment markers.
 CREATE TABLE "jobs__versions" (
   type         TEXT NOT NULL,
@@ -461,14 +474,18 @@ CREATE TABLE "jobs__versions" (
   PRIMARY KEY (type, digest)
 ) STRICT, WITHOUT ROWID;
 
--- The last 10,000 dead jobs, recorded only while there are hooks to report them.
+-- The last 100 dead jobs of each tenant and the last 10,000 others, recorded only while there are hooks to report them.
 CREATE TABLE "jobs__incidents" (
   number  INTEGER PRIMARY KEY,
   at      INTEGER NOT NULL,
   type    TEXT NOT NULL,
   subject TEXT NOT NULL,                              -- the id of the job
-  error   TEXT
+  error   TEXT,
+  tenant  TEXT NOT NULL DEFAULT '',                   -- '': the job isn't a tenant's
+  ordinal INTEGER NOT NULL DEFAULT 0                  -- counts the incidents that have the same tenant
 ) STRICT;
+
+CREATE INDEX "jobs__incident_order" ON "jobs__incidents" (tenant, ordinal);
 
 -- What each hook has reported so far.
 CREATE TABLE "jobs__hooks" (

@@ -11,8 +11,10 @@ use super::{new_jobs, usage};
 use crate::model::stats::activity::{LEVELS, Tally};
 use crate::model::stats::activity_bytes;
 use crate::model::value::timestamp::millis;
+use crate::ops::tenants::rows::may_be_tracked;
 use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
+use crate::sqlite::db::tx::block_on;
 use crate::{Activities, Activity, ActivityPeriod, Timestamp};
 
 const COUNTS: Sql = sql!(r#"SELECT counts FROM "jobs__activity" WHERE length = ?1 AND start = ?2 AND type = ?3"#);
@@ -110,7 +112,7 @@ fn has_counts(db: &Session<'_>, job_type: &str) -> Result<bool> {
     if is_known {
         return Ok(true);
     }
-    let has_room = known_types(db)? < Activity::MAX_TYPES;
+    let has_room = block_on(may_be_tracked(db, job_type, known_types(db)?))?;
     if has_room {
         store(db, always, job_type, &Activity::default())?;
     }
@@ -142,7 +144,7 @@ pub(crate) fn fold(db: &Session<'_>) -> Result<()> {
         if length == Activities::PERIOD && has_folded {
             usage::prune(db)?;
         }
-        if longer.is_zero() && has_folded && known_types(db)? >= Activity::MAX_TYPES {
+        if longer.is_zero() && has_folded && known_types(db)? >= Activity::MAX_TYPES_FOR_TENANTS {
             db.execute(PRUNE_TYPES, [])?;
         }
     }

@@ -97,7 +97,14 @@ impl Daemons {
         self.claiming = settings;
         let rules = wants.iter().map(|want| (want.job_type.clone(), settings.section(want.job_type.as_str()).rules()));
         let rules = Arc::new(rules.collect());
-        Claim { wants, slots, lease: settings.lease(), rules, worker: WorkerName::new(format!("worker{daemon}")) }
+        Claim {
+            wants,
+            slots,
+            turns: Default::default(),
+            lease: settings.lease(),
+            rules,
+            worker: WorkerName::new(format!("worker{daemon}")),
+        }
     }
 
     /// Checks the leases that an operation has granted or renewed. `after` has the rows that it left.

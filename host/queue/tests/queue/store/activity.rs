@@ -92,7 +92,7 @@ async fn lost_and_cancelled_attempts_count_once() {
     let activity = queue.activity("work", MINUTE).await;
     assert_eq!(activity.ended, [(Outcome::Cancelled, 1), (Outcome::Lost, 1)].into());
     assert_eq!(activity.runs.count(), 0);
-    assert_eq!(activity.fuel, 1_000, "only the cancelled attempt reports what it has used");
+    assert_eq!(activity.fuel, 2_000, "both attempts report late what they have used");
 }
 
 #[test]

@@ -7,19 +7,19 @@ use jobq_queue::{HookAdvance, HookState, NewJob, Next, PendingHookEvents, Status
 use super::{Queue, failure, job, receipt};
 
 impl Queue {
-    async fn pending_events(&self) -> PendingHookEvents {
+    pub(super) async fn pending_events(&self) -> PendingHookEvents {
         self.store.pending_hook_events("oncall").await.unwrap()
     }
 
     /// Changes the hook's state from `before` to `after`, and enqueues a job that delivers its message.
-    async fn advance_hook(&self, before: Option<HookState>, after: HookState) -> bool {
+    pub(super) async fn advance_hook(&self, before: Option<HookState>, after: HookState) -> bool {
         let mut tags = Tags::default();
         tags.set(HookState::TAG, "oncall").unwrap();
         let job = Some(NewJob { tags, ..job("webhook") });
         self.store.advance_hook(HookAdvance { hook: "oncall".into(), before, after, job }).await.unwrap()
     }
 
-    async fn end(&self, job_type: &str, next: Next) {
+    pub(super) async fn end(&self, job_type: &str, next: Next) {
         let claims = self.store.claim(super::claim(job_type, 1)).await.unwrap();
         self.store.fail(receipt(&claims.jobs[0]), failure(next)).await.unwrap();
     }

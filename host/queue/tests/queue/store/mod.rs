@@ -53,8 +53,10 @@ pub(crate) mod signals;
 mod snooze;
 mod step_failures;
 mod steps;
+mod tenants;
 mod text;
 mod transitions;
+mod turns;
 pub(crate) mod type_patterns;
 mod unclaim;
 mod usage;
@@ -175,7 +177,7 @@ impl Queue {
         self.in_state_of_type("work", status).await
     }
 
-    async fn in_state_of_type(&self, name: &str, status: Status) -> Claimed {
+    pub(crate) async fn in_state_of_type(&self, name: &str, status: Status) -> Claimed {
         let id = self.add(job(name)).await;
         let claimed = self.store.claim(claim(name, 1)).await.unwrap().jobs.remove(0);
         self.store.started(&claimed.lease);
@@ -262,7 +264,7 @@ pub(crate) fn claim(name: &str, slots: usize) -> Claim {
 
 pub(crate) fn claim_under(name: &str, slots: usize, rules: TypeRules) -> Claim {
     let rules = Arc::new([(job_type(name), rules)].into());
-    Claim { wants: vec![want(name, slots)], slots, lease: HOUR, rules, worker: tester() }
+    Claim { wants: vec![want(name, slots)], slots, turns: Default::default(), lease: HOUR, rules, worker: tester() }
 }
 
 /// Returns how long until the type `name` has another job, according to `claims`. Returns `Err` if the claim didn't

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_harness::TIMEOUT;
-use jobq_queue::{Activity, Claim, Claimed, ManualClock, Next, Receipt, Retention, Timestamp, Usage};
+use jobq_queue::{Activity, Claim, Claimed, ManualClock, Next, Receipt, Retention, Status, Timestamp, Usage};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -93,14 +93,15 @@ async fn an_attempt_counts_once_however_often_its_end_is_reported() {
 }
 
 #[test]
-async fn a_lost_attempt_counts_without_time_or_fuel() {
+async fn a_lost_attempt_counts_without_time_or_fuel_until_its_daemon_reports_them() {
     let (queue, _clock, day) = at_midnight();
     queue.add(job("work")).await;
     let lost = queue.store.claim(Claim { lease: VOID_LEASE, ..claim("work", 1) }).await.unwrap().jobs.remove(0);
     queue.store.started(&lost.lease);
     queue.store.rescue(EXPIRED, 9).await.unwrap();
-    queue.store.complete(timed(&lost), String::new(), vec![]).await.unwrap();
     assert_eq!(queue.usage(day).await, [Usage { attempts: 1, ..usage(day, "work", 0) }]);
+    queue.store.complete(timed(&lost), String::new(), vec![]).await.unwrap();
+    assert_eq!(queue.usage(day).await, [usage(day, "work", 1)]);
 }
 
 #[test]
@@ -175,4 +176,15 @@ async fn a_sum_that_is_too_large_stops_growing() {
     let found = queue.usage(day).await.remove(0);
     assert_eq!(found.attempts, 3);
     assert!(found.fuel >= i64::MAX.unsigned_abs(), "{found:?}");
+}
+
+#[test]
+async fn an_attempt_is_counted_even_if_its_job_is_cancelled_and_deleted_first() {
+    let (queue, _clock, day) = at_midnight();
+    let claimed = queue.running().await;
+    queue.store.cancel(&claimed.id).await.unwrap();
+    let deleted = queue.store.delete_many(vec![claimed.lease.job], vec![Status::Cancelled]).await.unwrap();
+    assert_eq!(deleted.deleted, 1);
+    queue.store.complete(timed(&claimed), "done".into(), vec![]).await.unwrap();
+    assert_eq!(queue.usage(day).await, [usage(day, "work", 1)]);
 }

@@ -44,9 +44,14 @@ impl Compiled {
         Ok(Self(file))
     }
 
+    /// Returns the size of the file, in bytes.
+    pub(crate) fn size(&self) -> io::Result<u64> {
+        Ok(self.0.metadata()?.len())
+    }
+
     /// Returns the size of the cache entry that [`write_entry`](Self::write_entry) would write, in bytes.
     pub(super) fn entry_len(&self) -> io::Result<u64> {
-        Ok(self.0.metadata()?.len() + TAG_LEN as u64)
+        Ok(self.size()? + TAG_LEN as u64)
     }
 
     /// Writes the code and its tag to `entry`, which becomes the cache entry `name`.

@@ -56,8 +56,9 @@ pub fn compile_as_child(precompiled: Precompiled) -> io::Result<ExitCode> {
         }
         Task::Measure => {
             end_with_parent(input)?;
-            if let Err(refusal) = measure(&Compiled::from_compiler(output.try_clone()?), &settings, budget) {
-                return refuse(output, &refusal);
+            match measure(&Compiled::from_compiler(output.try_clone()?), &settings, budget) {
+                Ok(heap) => writeln!(io::stderr(), "{heap}")?,
+                Err(refusal) => return refuse(output, &refusal),
             }
         }
     }
@@ -86,8 +87,8 @@ fn compile(
     Ok(code)
 }
 
-/// Loads `code` as the daemon would, and refuses it if that takes too much memory.
-fn measure(code: &Compiled, settings: &CodeSettings, budget: Budget) -> Result<(), Refusal> {
+/// Loads `code` as the daemon would, and returns the bytes of memory that this takes. Refuses it if they are too many.
+fn measure(code: &Compiled, settings: &CodeSettings, budget: Budget) -> Result<u64, Refusal> {
     let engine = settings.compiler(None).map_err(|error| refusal(&error))?;
     let before = sys::private_memory();
     let loaded = code.load_mapped(&engine);
@@ -98,7 +99,9 @@ fn measure(code: &Compiled, settings: &CodeSettings, budget: Budget) -> Result<(
     {
         return Err(Refusal::OutOfMemory);
     }
-    budget.check_memory(after.saturating_sub(before)).map_err(unloadable)
+    let heap = after.saturating_sub(before);
+    budget.check_memory(heap).map_err(unloadable)?;
+    Ok(heap)
 }
 
 fn refuse(mut output: File, refusal: &Refusal) -> io::Result<ExitCode> {

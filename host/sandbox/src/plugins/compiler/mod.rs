@@ -165,12 +165,24 @@ impl Compiler {
         sandbox: &Sandbox,
         cache: &Cache,
     ) -> Result<Compiled, CompileError> {
+        self.compile_and_measure(compilation, sandbox, cache).map(|(compiled, _)| compiled)
+    }
+
+    /// Like [`compile`](Self::compile), but also returns the bytes of heap that loading the code takes. Only a child
+    /// process can measure that, so it is 0 otherwise.
+    pub(super) fn compile_and_measure(
+        &self,
+        compilation: &Compilation<'_>,
+        sandbox: &Sandbox,
+        cache: &Cache,
+    ) -> Result<(Compiled, u64), CompileError> {
         let output = Compiled::empty_file()?;
+        let mut heap = 0;
         match &self.program {
-            Some(program) => program.compile(compilation, sandbox, cache, &output)?,
+            Some(program) => heap = program.compile(compilation, sandbox, cache, &output)?,
             None => compile_in_process(compilation, sandbox, &output)?,
         }
-        Ok(Compiled::from_compiler(output))
+        Ok((Compiled::from_compiler(output), heap))
     }
 }
 
@@ -183,14 +195,15 @@ fn compile_in_process(compilation: &Compilation<'_>, sandbox: &Sandbox, mut outp
 }
 
 impl Program {
-    /// Writes the compiled code to `output`, and checks that it is within its budget.
+    /// Writes the compiled code to `output`, and checks that it is within its budget. Returns the bytes of heap that
+    /// loading it takes.
     fn compile(
         &self,
         compilation: &Compilation<'_>,
         sandbox: &Sandbox,
         cache: &Cache,
         output: &File,
-    ) -> Result<(), CompileError> {
+    ) -> Result<u64, CompileError> {
         let LoadOptions { metering, unknown_imports, .. } = *compilation.options;
         let len = compilation.wasm.len() as u64;
         let mut functions = None;
@@ -206,10 +219,12 @@ impl Program {
         };
         self.run(&compile, compilation.wasm, output, compilation.stop)?;
         let measure = CompileRequest { task: Task::Measure, ..compile };
-        self.run(&measure, &[], output, compilation.stop)
+        let heap = self.run(&measure, &[], output, compilation.stop)?;
+        Ok(heap.parse().map_err(io::Error::other)?)
     }
 
-    fn run(&self, request: &CompileRequest, input: &[u8], output: &File, stop: &Stop) -> Result<(), CompileError> {
+    /// Runs the program, and returns what it has written to stderr.
+    fn run(&self, request: &CompileRequest, input: &[u8], output: &File, stop: &Stop) -> Result<String, CompileError> {
         let (mut child, mut stdin) = self.start(output.try_clone()?)?;
         let stderr = child.stderr.take();
         let (stderr_text, status) = stop.supervise(child, || {
@@ -223,7 +238,7 @@ impl Program {
         let stderr_text = stderr_text?.unwrap_or_default();
         let status = status?;
         match status.code() {
-            Some(0) => Ok(()),
+            Some(0) => Ok(stderr_text),
             Some(code) if code == i32::from(REFUSED) => Err(refused(output, &request.limits)?),
             _ => Err(ended(status, &stderr_text, &request.limits)),
         }

@@ -53,8 +53,9 @@ pub(crate) enum Task {
         /// The functions of earlier compilations. `None` if the component is small or there is no cache.
         functions: Option<Functions>,
     },
-    /// Loads the code that an earlier process wrote, to find out how much memory that would cost the daemon. This needs
-    /// a new process, because a compiler would reuse the memory that it has freed.
+    /// Loads the code that an earlier process wrote, to find out how much memory that would cost the daemon, and writes
+    /// the number of bytes to stderr. This needs a new process, because a compiler would reuse the memory that it has
+    /// freed.
     Measure,
 }
 

@@ -124,6 +124,11 @@ impl Registry {
         self.table.load().get(job_type).is_some_and(|entry| entry.state != State::Missing || entry.version.is_some())
     }
 
+    /// Returns a type whose name starts with `prefix`, and that [has a file](Self::has_file).
+    pub fn type_with_file_under(&self, prefix: &str) -> Option<String> {
+        self.table.load().keys().find(|job_type| job_type.starts_with(prefix) && self.has_file(job_type)).cloned()
+    }
+
     /// Returns the types that are served.
     pub fn serving(&self) -> Vec<String> {
         self.table.load().iter().filter(|(_, entry)| entry.version.is_some()).map(|(name, _)| name.clone()).collect()

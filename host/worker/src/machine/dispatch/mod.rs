@@ -5,6 +5,9 @@
 //! is due, or at the regular poll. A type that may have more due jobs is claimed as soon as there is room. So a slot
 //! that becomes free is used immediately, whichever other types are served (I14). The exceptions are the [`Isolation`]
 //! of a suspect after crashes, and the [slots that are reserved](super::share::reserved_slots) for idle types.
+//!
+//! Tenants get free slots by [`Turns`]. Their jobs are never prefetched, because those would take the next free slots
+//! out of turn.
 
 mod type_state;
 
@@ -12,7 +15,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{Claim, Claimed, Claims, Exhausted, JobType, Lease, RulesByType, Want, WorkerName};
+use jobq_queue::{
+    Claim, Claimed, Claims, Exhausted, JobType, Lease, RulesByType, TenantName, Turn, Turns, Want, WorkerName,
+};
 
 pub(crate) use self::type_state::PatternShare;
 use self::type_state::{Backlog, Load, Ready, TypeState};
@@ -125,6 +130,8 @@ pub(crate) struct Dispatch {
     /// A counter that numbers claimed jobs as they begin to wait for a slot. The job with the lowest number starts
     /// first.
     positions: u64,
+    /// The position of the last job that each tenant has got, and under `None` the operator.
+    served: BTreeMap<Option<TenantName>, u64>,
     /// How often the queue has changed. Comparing counts reveals a change that happened while a claim was in flight.
     changes: u64,
     /// When the next regular poll is due, which claims even if no change was reported.
@@ -151,6 +158,7 @@ impl Dispatch {
             pending: Pending::None,
             claims: 0,
             positions: 0,
+            served: BTreeMap::new(),
             changes: 0,
             next_poll: now,
             retry_at: None,
@@ -167,7 +175,9 @@ impl Dispatch {
             Event::Claimed(number, reply) => self.claimed(number, reply, now),
             Event::Withdrawn(number) => self.withdrawn(number),
             Event::Ended { job_type, took } => {
-                self.prefetch.measured(&job_type, took);
+                if self.state(&job_type).tenant().is_none() {
+                    self.prefetch.measured(&job_type, took);
+                }
                 self.slot_freed(&job_type);
             }
             Event::NotStarted(job_type) => self.slot_freed(&job_type),
@@ -260,11 +270,13 @@ impl Dispatch {
         }
         self.update_backlog(&claim, &claims, changes == self.changes, now);
         for job in claims.jobs {
+            self.positions += 1;
+            let owner = self.types.get(&job.job_type).and_then(TypeState::tenant).cloned();
+            self.served.insert(owner, self.positions);
             if job.crashes.is_suspect() {
                 self.suspects.add(job, now);
                 continue;
             }
-            self.positions += 1;
             self.ready += 1;
             let position = self.positions;
             self.state(&job.job_type.clone()).ready.push_back(Ready { job, position, since: now });
@@ -525,7 +537,23 @@ impl Dispatch {
             return None;
         }
         let rules = self.capacity.rules.clone();
-        Some(Claim { wants, slots: free, lease: self.capacity.lease, rules, worker: self.worker.clone() })
+        let turns = self.turns(&load);
+        Some(Claim { wants, slots: free, turns, lease: self.capacity.lease, rules, worker: self.worker.clone() })
+    }
+
+    /// Returns the place in the line of the operator, and of each tenant whose types are served.
+    fn turns(&self, load: &Load) -> Turns {
+        let served = |owner: Option<TenantName>| self.served.get(&owner).copied().unwrap_or(0);
+        let mut tenants = BTreeMap::new();
+        for state in self.types.values().filter(|state| state.limit > 0) {
+            if let Some(PatternShare { tenant: Some(name), quota, max_priority, .. }) = &state.pattern {
+                let slots = state.room_in_pattern(load);
+                let turn =
+                    Turn { served: served(Some(name.clone())), slots, quota: *quota, max_priority: *max_priority };
+                tenants.insert(name.clone(), turn);
+            }
+        }
+        Turns { tenants, operator_served: served(None) }
     }
 
     /// Unclaims waiting jobs and withdraws the long poll.

@@ -1,8 +1,6 @@
 //! Tests of the state machine, one event at a time.
 
-use jobq_queue::{Crashes, Id, JobRef, Timestamp};
-
-use jobq_queue::TypePattern;
+use jobq_queue::{Crashes, Id, JobRef, Quota, Timestamp, TypePattern};
 
 use super::*;
 
@@ -413,7 +411,8 @@ fn busy_types_leave_a_slot_to_one_that_runs_nothing() {
 #[test]
 fn the_types_of_a_pattern_share_its_slots() {
     let mut pool = Pool::new(&[("a.one", 7), ("a.two", 7), ("other", 7)]);
-    let share = PatternShare { pattern: TypePattern::parse("a.*").unwrap(), slots: 3 };
+    let pattern = TypePattern::parse("a.*").unwrap();
+    let share = PatternShare { pattern, slots: 3, tenant: None, quota: Quota::default(), max_priority: 0 };
     let patterns = BTreeMap::from([(job_type("a.one"), share.clone()), (job_type("a.two"), share)]);
     pool.take(Event::Capacity(Capacity { slots: 8, patterns, ..pool.machine.capacity.clone() }));
     let (number, _) = pool.claims();

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 
-use jobq_queue::{Claimed, TypePattern};
+use jobq_queue::{Claimed, Priority, Quota, TenantName, TypePattern};
 
 use crate::machine::share::reserved_slots;
 
@@ -13,6 +13,11 @@ use crate::machine::share::reserved_slots;
 pub(crate) struct PatternShare {
     pub(crate) pattern: TypePattern,
     pub(crate) slots: usize,
+    /// The tenant whose pattern this is, if any.
+    pub(crate) tenant: Option<TenantName>,
+    /// The limits of that tenant across all daemons.
+    pub(crate) quota: Quota,
+    pub(crate) max_priority: Priority,
 }
 
 /// What the last claim showed about the due jobs of a type.
@@ -97,6 +102,10 @@ impl TypeState {
     pub(super) fn room_in_pattern(&self, load: &Load) -> usize {
         let Some(share) = &self.pattern else { return usize::MAX };
         share.slots.saturating_sub(load.by_pattern.get(&share.pattern).copied().unwrap_or(0))
+    }
+
+    pub(super) fn tenant(&self) -> Option<&TenantName> {
+        self.pattern.as_ref()?.tenant.as_ref()
     }
 
     /// Returns whether the type is no longer served and has no claimed jobs, so that its state can be dropped.

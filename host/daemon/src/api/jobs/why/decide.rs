@@ -6,12 +6,13 @@ use super::{fleet_checks, job_checks};
 use crate::api::format::when;
 
 /// The checks, in the order in which they are tried. Each check may assume that the earlier ones found nothing.
-const CHECKS: [fn(&Facts) -> Option<Reason>; 11] = [
+const CHECKS: [fn(&Facts) -> Option<Reason>; 12] = [
     job_checks::state,
     job_checks::set_aside,
     job_checks::wait,
     job_checks::parents,
     job_checks::due,
+    job_checks::tenant,
     fleet_checks::service,
     job_checks::pause_or_limit,
     fleet_checks::failing,
@@ -95,6 +96,8 @@ mod tests {
             signals: Vec::new(),
             obstacle: None,
             daemons: vec![daemon],
+            report_name: "mail".to_owned(),
+            tenant: None,
             concurrency: None,
             pattern: None,
             running: 0,
@@ -170,7 +173,7 @@ mod tests {
                 facts.job.status = Status::Running;
                 facts.daemons.clear();
             }),
-            ("no_plugin", |facts| facts.job.job_type = "male".into()),
+            ("no_plugin", |facts| facts.report_name = "male".into()),
             ("broken_plugin", |facts| facts.daemons[0].plugins = vec![plugin("broken", None)]),
             ("refused_plugin", |facts| facts.daemons[0].plugins = vec![plugin("refused", None)]),
             ("compiling", |facts| facts.daemons[0].plugins = vec![plugin("compiling", None)]),

@@ -1,10 +1,14 @@
 //! Reads a job and everything that could keep it from running.
 
 use std::num::NonZeroU32;
+use std::sync::Arc;
 
+use jobq_queue::policy::limits::Gate;
 use jobq_queue::{
-    Daemon, Filter, Id, Job, JobSummary, Obstacle, Relative, SignalRecord, Status, StepRecord, Store, Timestamp,
+    Daemon, Filter, Id, Job, JobSummary, Obstacle, Quota, Relative, SignalRecord, Status, StepRecord, Store,
+    StoreError, Tenant, Timestamp,
 };
+use jobq_worker::JobTypes;
 
 use crate::api::RequestError;
 use crate::api::fleet::daemons;
@@ -34,6 +38,10 @@ pub(super) struct Facts {
     /// The pause, limit or other obstacle that makes claims skip the job, if there is one.
     pub(super) obstacle: Option<Obstacle>,
     pub(super) daemons: Vec<Daemon>,
+    /// The name under which `daemons` report the job's type.
+    pub(super) report_name: String,
+    /// The tenant that owns the job's type.
+    pub(super) tenant: Option<TenantFacts>,
     /// The type's `concurrency` setting: how many of its jobs a daemon runs at once. If this is `None`, the type may
     /// use all slots except a few that are kept for other types.
     pub(super) concurrency: Option<NonZeroU32>,
@@ -43,6 +51,26 @@ pub(super) struct Facts {
     pub(super) running: usize,
     /// Up to `SAMPLED` running jobs of any type, most recently enqueued first.
     pub(super) latest: Vec<JobSummary>,
+}
+
+/// What could keep all of a tenant's jobs from running.
+#[derive(Debug)]
+pub(super) struct TenantFacts {
+    pub(super) tenant: Arc<Tenant>,
+    pub(super) suspension: Option<jobq_worker::Suspension>,
+    /// The limits of its plan, and whether they let another job start.
+    pub(super) quota: Quota,
+    pub(super) gate: Gate,
+}
+
+impl TenantFacts {
+    async fn read(store: &dyn Store, job_type: &str, job_types: &JobTypes) -> Result<Option<Self>, StoreError> {
+        let Some(tenant) = job_types.tenant_of(job_type) else { return Ok(None) };
+        let quota = job_types.of(job_type).queue_limits.total;
+        let gates = store.tenant_gates([(tenant.name.clone(), quota)].into()).await?;
+        let gate = gates.get(&tenant.name).copied().unwrap_or(Gate::Open);
+        Ok(Some(Self { suspension: job_types.suspension(&tenant), tenant, quota, gate }))
+    }
 }
 
 impl Facts {
@@ -62,6 +90,8 @@ impl Facts {
         let latest = store.summaries(Filter { limit: SAMPLED, ..all_running }).await?.jobs;
 
         let daemons = daemons::running(store).await?;
+        let report_name = daemons::report_name(&job.job_type, &daemons, settings).to_owned();
+        let tenant = TenantFacts::read(store, &job.job_type, &settings.worker.job_types).await?;
         Ok(Self {
             now: store.now(),
             job,
@@ -71,6 +101,8 @@ impl Facts {
             signals: waits.signals,
             obstacle,
             daemons,
+            report_name,
+            tenant,
             concurrency,
             pattern,
             running,

@@ -13,8 +13,8 @@ use crate::api::format::cell::{cell, first_line};
 use crate::api::format::when;
 
 /// Returns a reason if no running daemon can run jobs of this job's type.
-pub(super) fn service(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
-    let service = Service::of(&job.job_type, daemons);
+pub(super) fn service(Facts { job, daemons, report_name, .. }: &Facts) -> Option<Reason> {
+    let service = Service::of(report_name, daemons);
     let code = match service {
         Service::NoDaemon => "no_daemon",
         Service::Broken => "broken_plugin",
@@ -29,8 +29,8 @@ pub(super) fn service(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
 }
 
 /// Returns a reason if every daemon that serves the job's type reports that its claims or writes are failing.
-pub(super) fn failing(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
-    let serving: Vec<&Daemon> = daemons::serving(&job.job_type, daemons).collect();
+pub(super) fn failing(Facts { daemons, report_name, .. }: &Facts) -> Option<Reason> {
+    let serving: Vec<&Daemon> = daemons::serving(report_name, daemons).collect();
     if serving.iter().any(|daemon| daemon.failure.is_none()) {
         return None;
     }
@@ -59,7 +59,7 @@ pub(super) fn external(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason
 
 /// Returns a reason if every daemon that serves the job's type is running a suspect job alone, to find out whether the
 /// suspect crashes the daemon.
-pub(super) fn isolation(Facts { now, job, daemons, latest, .. }: &Facts) -> Option<Reason> {
+pub(super) fn isolation(Facts { now, daemons, report_name, latest, .. }: &Facts) -> Option<Reason> {
     let is_isolating = |daemon: &Daemon| {
         let running: Vec<&JobSummary> =
             latest.iter().filter(|job| job.worker.as_ref() == Some(&daemon.worker)).collect();
@@ -69,7 +69,7 @@ pub(super) fn isolation(Facts { now, job, daemons, latest, .. }: &Facts) -> Opti
         let is_early = |job: &JobSummary| job.started_at.is_some_and(|at| now.since(at) < 2 * job.crashes.head_start());
         matches!(running[..], [only] if only.crashes.is_suspect() && is_early(only))
     };
-    let serving: Vec<&Daemon> = daemons::serving(&job.job_type, daemons).collect();
+    let serving: Vec<&Daemon> = daemons::serving(report_name, daemons).collect();
     if serving.is_empty() || !serving.into_iter().all(is_isolating) {
         return None;
     }
@@ -79,10 +79,15 @@ pub(super) fn isolation(Facts { now, job, daemons, latest, .. }: &Facts) -> Opti
 }
 
 /// Returns a reason if all slots that the job's type may use are busy.
-pub(super) fn slots(Facts { job, daemons, concurrency, pattern, running, .. }: &Facts) -> Option<Reason> {
-    let serving: Vec<&Daemon> = daemons::serving(&job.job_type, daemons).collect();
+pub(super) fn slots(facts: &Facts) -> Option<Reason> {
+    let Facts { job, daemons, report_name, tenant, concurrency, pattern, running, .. } = facts;
+    let serving: Vec<&Daemon> = daemons::serving(report_name, daemons).collect();
     let job_type = cell(pattern.as_ref().unwrap_or(&job.job_type), 64);
-    let table = if job_type.contains(['.', '*']) { format!("jobs.\"{job_type}\"") } else { format!("jobs.{job_type}") };
+    let table = match tenant {
+        Some(facts) => format!("plans.{}", facts.tenant.plan),
+        None if job_type.contains(['.', '*']) => format!("jobs.\"{job_type}\""),
+        None => format!("jobs.{job_type}"),
+    };
     if serving.iter().all(|daemon| daemon.busy >= daemon.slots) {
         let slots: u32 = serving.iter().map(|daemon| daemon.slots).sum();
         let message = format!(
@@ -97,7 +102,7 @@ pub(super) fn slots(Facts { job, daemons, concurrency, pattern, running, .. }: &
             return None;
         }
         let message = format!(
-            "{running} jobs of `{job_type}` are running, which is the most that this type may run: raise \
+            "{running} jobs of `{job_type}` are running, which is the most that may run at once: raise \
              `{table}.concurrency`, or wait until one finishes"
         );
         return Some(Reason::new("type_full", message));

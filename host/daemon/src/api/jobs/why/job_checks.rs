@@ -2,9 +2,10 @@
 //!
 //! Each check returns `None` if its reason doesn't apply.
 
+use jobq_queue::policy::limits::Gate;
 use jobq_queue::{CancelledBy, DependencyState, Obstacle, Quota, Relative, Status, Timestamp};
 
-use super::facts::Facts;
+use super::facts::{Facts, TenantFacts};
 use super::reason::{MAX_ERROR, Reason};
 use crate::api::fleet::external::last_polled;
 use crate::api::fleet::pauses;
@@ -156,27 +157,38 @@ pub(super) fn due(Facts { now, job, .. }: &Facts) -> Option<Reason> {
     Some(Reason { until: Some(job.scheduled_at), ..reason })
 }
 
+/// Returns a reason if the job's tenant is suspended, or has reached the limits of its plan.
+pub(super) fn tenant(Facts { now, tenant, .. }: &Facts) -> Option<Reason> {
+    let TenantFacts { tenant, suspension, quota, gate } = tenant.as_ref()?;
+    if let Some(suspension) = suspension {
+        return Some(Reason::new("suspended", suspension.with_remedy()));
+    }
+    let Gate::Closed(until) = *gate else { return None };
+    Some(at_limit("tenant_limit", &format!("the tenant `{}`", tenant.name), quota, until, *now))
+}
+
+fn at_limit(code: &'static str, whose: &str, quota: &Quota, until: Option<Timestamp>, now: Timestamp) -> Reason {
+    let end = match until {
+        Some(until) => format!("until {}", when::both(until, now)),
+        None => "until one of its jobs finishes".to_owned(),
+    };
+    Reason { until, ..Reason::new(code, format!("{whose} is at its limit ({quota}) {end}")) }
+}
+
 /// Returns a reason if the job's type is paused, if its type or group is throttled, or if its whole group is waiting
 /// because one job in the group was asked to retry later.
 pub(super) fn pause_or_limit(Facts { now, job, obstacle, .. }: &Facts) -> Option<Reason> {
     let job_type = cell(&job.job_type, 64);
-    let used_up = |code, whose: String, quota: &Quota, until: Option<Timestamp>| {
-        let end = match until {
-            Some(until) => format!("until {}", when::both(until, *now)),
-            None => "until one of its jobs finishes".to_owned(),
-        };
-        Reason { until, ..Reason::new(code, format!("{whose} is at its limit ({quota}) {end}")) }
-    };
     Some(match obstacle.as_ref()? {
         Obstacle::Paused(pause) => {
             let paused = pauses::describe(&format!("`{job_type}`"), pause, *now);
             let message = format!("{paused}; `jobq resume {job_type}` ends the pause");
             Reason { until: pause.until, ..Reason::new("paused", message) }
         }
-        Obstacle::TypeLimit(quota, until) => used_up("type_limit", format!("`{job_type}`"), quota, *until),
+        Obstacle::TypeLimit(quota, until) => at_limit("type_limit", &format!("`{job_type}`"), quota, *until, *now),
         Obstacle::GroupLimit(quota, until) => {
             let group = cell(job.group.as_deref().unwrap_or_default(), 64);
-            used_up("group_limit", format!("the group `{group}`"), quota, *until)
+            at_limit("group_limit", &format!("the group `{group}`"), quota, *until, *now)
         }
         Obstacle::GroupHeld(until) => {
             let group = cell(job.group.as_deref().unwrap_or_default(), 64);

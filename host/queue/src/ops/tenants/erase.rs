@@ -1,0 +1,90 @@
+//! The transactions that erase a tenant: first [`sources`], then [`jobs`], and last [`rest`].
+//!
+//! Each does nothing unless the tenant's erasure has begun. Another process may have finished it, and a new tenant may
+//! have taken the name since.
+
+use super::rows;
+use crate::ops::fleet::incidents;
+use crate::ops::lifecycle::{cancel, changes};
+use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::{Cascade, JobRef, Status, TenantName};
+
+/// The lock makes processes that erase the same tenant take turns.
+const IS_ERASING: Sql = sql!(r#"SELECT 1 FROM "jobs__tenants" WHERE name = $1 AND erasing {postgres: FOR UPDATE}"#);
+
+/// Deletes from `$table` the rows of the job types in `$1..$2`.
+macro_rules! delete_types {
+    ($table:literal) => {
+        sql!("DELETE FROM ", $table, " WHERE type >= $1 AND type < $2")
+    };
+}
+
+const SCHEDULES: Sql = delete_types!(r#""jobs__schedules""#);
+
+/// Deletes only a few versions, because each may hold megabytes of code.
+const DEPLOYMENTS: Sql = sql!(
+    r#"
+    DELETE FROM "jobs__deployments" WHERE (type, number) IN (
+        SELECT type, number FROM "jobs__deployments" WHERE type >= $1 AND type < $2 LIMIT 4)"#
+);
+
+const LOCK_JOBS: Sql = sql!(
+    r#"
+    SELECT seq, status FROM "jobs" WHERE seq = ANY ($1) AND type >= $2 AND type < $3
+    {postgres: ORDER BY seq FOR UPDATE}"#
+);
+
+const DELETE_JOBS: Sql = sql!(r#"DELETE FROM "jobs" WHERE seq = ANY ($1)"#);
+
+const REST: [Sql; 6] = [
+    delete_types!(r#""jobs__types""#),
+    delete_types!(r#""jobs__lifetimes""#),
+    delete_types!(r#""jobs__rates""#),
+    delete_types!(r#""jobs__holds""#),
+    delete_types!(r#""jobs__versions""#),
+    delete_types!(r#""jobs__plugins""#),
+];
+
+/// Deletes the tenant's schedules, and some of its deployments. Returns whether more may be left.
+pub(crate) async fn sources(tx: &dyn Tx, name: &TenantName) -> Result<bool> {
+    if !tx.exists(IS_ERASING, &[name]).await? {
+        return Ok(false);
+    }
+    let range = name.types().range();
+    tx.execute(SCHEDULES, &[&range.start, &range.end]).await?;
+    Ok(tx.execute(DEPLOYMENTS, &[&range.start, &range.end]).await? > 0)
+}
+
+/// Deletes the tenant's jobs among `jobs`, even if they are running or other jobs depend on them. Returns `false` if
+/// the tenant isn't being erased.
+pub(crate) async fn jobs(tx: &dyn Tx, name: &TenantName, jobs: &[JobRef]) -> Result<bool> {
+    if !tx.exists(IS_ERASING, &[name]).await? {
+        return Ok(false);
+    }
+    let range = name.types().range();
+    let read = |row: &dyn Row| Ok((row.get::<JobRef>("seq")?, row.get::<Status>("status")?));
+    let mut locked = Vec::new();
+    for (job, status) in tx.all(LOCK_JOBS, &[&jobs, &range.start, &range.end], read).await? {
+        // Cancelling counts the running attempt in the tenant's usage.
+        if status == Status::Running {
+            cancel::many(tx, &[job], &[Status::Running], Cascade::Awaited).await?;
+        }
+        locked.push(job);
+    }
+    tx.execute_on(locked.len(), DELETE_JOBS, &[&locked]).await?;
+    Ok(true)
+}
+
+/// Deletes the other rows that mention the tenant's types, and the tenant itself.
+pub(crate) async fn rest(tx: &dyn Tx, name: &TenantName) -> Result<()> {
+    if !tx.exists(IS_ERASING, &[name]).await? {
+        return Ok(());
+    }
+    let range = name.types().range();
+    for statement in REST {
+        tx.execute(statement, &[&range.start, &range.end]).await?;
+    }
+    incidents::erase(tx, name).await?;
+    changes::erase(tx, name).await?;
+    rows::remove(tx, name).await
+}

@@ -1,0 +1,4 @@
+//! Tenants: their rows, and their erasure.
+
+pub(crate) mod erase;
+pub(crate) mod rows;

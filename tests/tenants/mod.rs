@@ -1,0 +1,6 @@
+//! Tenants: customers that are signed up, suspended and erased over HTTP.
+
+mod erasure;
+mod limits;
+mod management;
+mod support;
