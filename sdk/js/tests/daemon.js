@@ -17,6 +17,9 @@ import { Client } from '../src/index.js'
 /** How long anything may take on a slow machine, in milliseconds. Nothing that works comes near it. */
 export const WAIT_TIMEOUT = 600_000
 
+/** Manages the tenants of a daemon that has tokens. */
+export const OPERATOR_TOKEN = 'the-token-of-the-operator'
+
 /**
  * @param {number} port
  * @param {string} database
@@ -43,7 +46,7 @@ handler = "external"
 `
 
 /**
- * What a daemon with a token needs for deployments.
+ * What a daemon with a token needs for deployments and tenants.
  * @param {string} token
  */
 const deploymentSettings = (token) => `
@@ -54,6 +57,13 @@ timeout = "10m"
 sha256 = "${createHash('sha256').update(token).digest('hex')}"
 roles = ["deploy", "enqueue", "read"]
 types = ["acme.*"]
+
+[plans.free]
+timeout = "10m"
+
+[server.tokens.operator]
+sha256 = "${createHash('sha256').update(OPERATOR_TOKEN).digest('hex')}"
+roles = ["operate"]
 `
 
 /** Listens at the same address after each start. With a token, it accepts deployments of `acme.*`. */

@@ -11,6 +11,7 @@ from .client.deployment import DeployedType, DeployedVersion, Deployment, Deploy
 from .client.job import Enqueued, Job, Progress
 from .client.new_signal import JobKey, SentSignal
 from .client.schedule import Schedule, ScheduleOptions
+from .client.tenant import Tenant
 from .client.usage import Usage
 from .errors import (
     ApiError,
@@ -106,6 +107,7 @@ __all__ = [
     "StatusError",
     "StepFailed",
     "Suspended",
+    "Tenant",
     "TooLarge",
     "TooManyRequests",
     "TooManySignals",

@@ -91,11 +91,11 @@ class OverCeiling(Forbidden):
 
 
 class NotFound(ApiError):
-    """There is no such job, job type, version or schedule."""
+    """There is no such job, job type, version, schedule or tenant."""
 
 
 class WrongState(ApiError):
-    """The state of the job, job type or schedule doesn't allow this."""
+    """The state of the job, job type, schedule or tenant doesn't allow this."""
 
 
 class JobFinished(WrongState):
@@ -157,6 +157,7 @@ _BY_CODE: dict[str, type[ApiError]] = {
     "signal_timed_out": SignalTooLate,
     "too_many_signals": TooManySignals,
     "ambiguous_signal": WrongState,
+    "suspended": WrongState,
     "key_conflict": KeyConflict,
     "lease_lost": LeaseLost,
     "step_refused": LeaseLost,

@@ -19,6 +19,9 @@ from jobq import Client, Job, JobFailed, Worker
 # How long anything may take on a slow machine. Nothing that works comes near it.
 WAIT_TIMEOUT = 600.0
 
+# Manages the tenants of a daemon that has tokens.
+OPERATOR_TOKEN = "the-token-of-the-operator"
+
 SETTINGS = """
 [server]
 listen = "127.0.0.1:{port}"
@@ -45,7 +48,7 @@ handler = "external"
 max_attempts = 2
 """
 
-# What a daemon with a token needs for deployments.
+# What a daemon with a token needs for deployments and tenants.
 DEPLOYMENT_SETTINGS = """
 [jobs."acme.*"]
 timeout = "10m"
@@ -54,6 +57,13 @@ timeout = "10m"
 sha256 = "{sha256}"
 roles = ["deploy", "enqueue", "read"]
 types = ["acme.*"]
+
+[plans.free]
+timeout = "10m"
+
+[server.tokens.operator]
+sha256 = "{operator_sha256}"
+roles = ["operate"]
 """
 
 
@@ -69,7 +79,9 @@ class Daemon:
         (self.path / "plugins").mkdir()
         settings = SETTINGS.format(port=self.port, database=database, lease=lease)
         if token:
-            settings += DEPLOYMENT_SETTINGS.format(sha256=hashlib.sha256(token.encode()).hexdigest())
+            sha256 = hashlib.sha256(token.encode()).hexdigest()
+            operator_sha256 = hashlib.sha256(OPERATOR_TOKEN.encode()).hexdigest()
+            settings += DEPLOYMENT_SETTINGS.format(sha256=sha256, operator_sha256=operator_sha256)
         (self.path / "jobq.toml").write_text(settings)
         self.client = Client(self.url, token=token, timeout=WAIT_TIMEOUT)
         self.start()

@@ -14,6 +14,7 @@ const BY_CODE = {
   signal_timed_out: errors.SignalTooLate,
   too_many_signals: errors.TooManySignals,
   ambiguous_signal: errors.WrongState,
+  suspended: errors.WrongState,
   key_conflict: errors.KeyConflict,
   lease_lost: errors.LeaseLost,
   invalid_code: errors.InvalidCode,

@@ -17,6 +17,7 @@ import { driverOf, isAsynchronous, isConnection } from './sql/drivers.js'
 import { addJobs } from './sql/jobs.js'
 import { runScript } from './sql/script.js'
 import { sendSignal } from './sql/signals.js'
+import { Tenants } from './tenants.js'
 import { readUsage } from './usage.js'
 
 /** @import { JobId, JobType, PayloadOf, ResultOf } from '../handler/types.js' */
@@ -29,6 +30,7 @@ import { readUsage } from './usage.js'
 /** @import { SentSignal, SignalTarget } from './new-signal.js' */
 /** @import { Schedule, ScheduleOptions } from './schedules.js' */
 /** @import { Connection, Driver, SynchronousConnection } from './sql/drivers.js' */
+/** @import { Tenant, TenantOptions } from './tenants.js' */
 /** @import { NewJob } from './types.js' */
 /** @import { Usage, UsageOptions } from './usage.js' */
 
@@ -70,6 +72,7 @@ export class Client {
   #enqueuer
   #longPolls
   #deployments
+  #tenants
 
   /**
    * @param {string | URL | ClientOptions} [urlOrOptions]
@@ -96,6 +99,7 @@ export class Client {
     this.#enqueuer = new HttpEnqueuer(this.api)
     this.#longPolls = this.api.newTransport()
     this.#deployments = new Deployments(this.api)
+    this.#tenants = new Tenants(this.api)
   }
 
   /**
@@ -405,6 +409,55 @@ export class Client {
    */
   deleteSchedule(name) {
     return deleteSchedule(this.api, name)
+  }
+
+  /**
+   * Creates or changes a tenant. Throws `NotFound` if there is none and `plan` is omitted.
+   *
+   * Only the request that creates the tenant returns its `token`. If that response is lost, the retry returns `null`
+   * instead: call `rotateTenantToken` to get one.
+   * @param {string} name 1 to 40 letters, digits, `_` and `-`
+   * @param {TenantOptions} options
+   * @returns {Promise<Tenant>}
+   */
+  setTenant(name, options) {
+    return this.#tenants.set(name, options)
+  }
+
+  /**
+   * Returns a tenant, without its token. Throws `NotFound` if there is none.
+   * @param {string} name
+   * @returns {Promise<Tenant>}
+   */
+  getTenant(name) {
+    return this.#tenants.get(name)
+  }
+
+  /**
+   * Returns all tenants, sorted by name.
+   * @returns {Promise<Tenant[]>}
+   */
+  listTenants() {
+    return this.#tenants.list()
+  }
+
+  /**
+   * Revokes a tenant's token, and returns the tenant with a new `token`. The request isn't retried.
+   * @param {string} name
+   * @returns {Promise<Tenant>}
+   */
+  rotateTenantToken(name) {
+    return this.#tenants.rotateToken(name)
+  }
+
+  /**
+   * Erases a tenant with everything but its usage. Throws `NotFound` if there is none. The request isn't retried.
+   * @param {string} name
+   * @param {{ timeout?: Duration }} [options] `timeout` replaces the client's, because erasing can take minutes;
+   *   default: 15 min
+   */
+  deleteTenant(name, options = {}) {
+    return this.#tenants.delete(name, options)
   }
 
   /**

@@ -13,7 +13,7 @@ from ..values.new_job import JobOptions, NewJob
 from ..values.payload import reader, result_type
 from ..values.validation import validate
 from .deployment import DeployedType, DeployedVersion, Deployment, DeployResult, Language
-from .http import deployments, operations
+from .http import deployments, operations, tenants
 from .http.background import background
 from .http.enqueue_request import Call
 from .http.transport import Endpoint, Transport
@@ -23,6 +23,7 @@ from .new_signal import JobKey, NewSignal, SentSignal
 from .schedule import Schedule, ScheduleOptions, encode_schedule
 from .sql import drivers
 from .sql.statements import Table
+from .tenant import Tenant
 from .usage import Usage
 
 T = TypeVar("T")
@@ -201,6 +202,36 @@ class Client(BaseClient):
         """Deletes a schedule, but not the jobs that it has enqueued. Raises `NotFound` if there is none."""
         _result(self._run(deployments.delete_schedule, name))
 
+    def set_tenant(self, name: str, *, plan: str | None = None, suspended: bool | None = None) -> Tenant:
+        """Creates or changes a tenant. Raises `NotFound` if there is none and `plan` is omitted.
+
+        `name` is 1 to 40 letters, digits, `_` and `-`. `plan` names a `[plans.NAME]` in jobq.toml. While a tenant is
+        `suspended`, its enqueues, deployments and new schedules are refused. An omitted argument keeps its value.
+
+        Only the request that creates the tenant returns its `token`. If that response is lost, the retry returns `None`
+        instead: call `rotate_tenant_token` to get one.
+        """
+        return _result(self._run(tenants.set_tenant, name, plan, suspended))
+
+    def get_tenant(self, name: str) -> Tenant:
+        """Returns a tenant, without its token. Raises `NotFound` if there is none."""
+        return _result(self._run(tenants.get, name))
+
+    def list_tenants(self) -> list[Tenant]:
+        """Returns all tenants, sorted by name."""
+        return _result(self._run(tenants.list_tenants))
+
+    def rotate_tenant_token(self, name: str) -> Tenant:
+        """Revokes a tenant's token, and returns the tenant with a new `token`. The request isn't retried."""
+        return _result(self._run(tenants.rotate_token, name))
+
+    def delete_tenant(self, name: str, *, timeout: Duration = tenants.ERASE_TIMEOUT) -> None:
+        """Erases a tenant with everything but its usage. Raises `NotFound` if there is none.
+
+        `timeout` replaces the client's, because erasing can take minutes. The request isn't retried.
+        """
+        _result(self._run(tenants.delete, name, timeout))
+
     def usage(
         self, *, since: date | str | None = None, until: date | str | None = None, type: TypeName[Any] | None = None
     ) -> list[Usage]:
@@ -360,6 +391,26 @@ class AsyncClient(BaseClient):
     async def delete_schedule(self, name: str) -> None:
         """See `Client.delete_schedule`."""
         await asyncio.wrap_future(self._run(deployments.delete_schedule, name))
+
+    async def set_tenant(self, name: str, *, plan: str | None = None, suspended: bool | None = None) -> Tenant:
+        """See `Client.set_tenant`."""
+        return await asyncio.wrap_future(self._run(tenants.set_tenant, name, plan, suspended))
+
+    async def get_tenant(self, name: str) -> Tenant:
+        """See `Client.get_tenant`."""
+        return await asyncio.wrap_future(self._run(tenants.get, name))
+
+    async def list_tenants(self) -> list[Tenant]:
+        """See `Client.list_tenants`."""
+        return await asyncio.wrap_future(self._run(tenants.list_tenants))
+
+    async def rotate_tenant_token(self, name: str) -> Tenant:
+        """See `Client.rotate_tenant_token`."""
+        return await asyncio.wrap_future(self._run(tenants.rotate_token, name))
+
+    async def delete_tenant(self, name: str, *, timeout: Duration = tenants.ERASE_TIMEOUT) -> None:
+        """See `Client.delete_tenant`."""
+        await asyncio.wrap_future(self._run(tenants.delete, name, timeout))
 
     async def usage(
         self, *, since: date | str | None = None, until: date | str | None = None, type: TypeName[Any] | None = None
