@@ -1,27 +1,37 @@
-// The web application. It has no database, because jobq stores the scripts, secrets, schedules and runs.
+// The web application. It has no database, because jobq stores the customers, scripts, secrets, schedules and runs.
 
 import express from 'express'
 import { ApiError } from 'jobq-sdk'
 
-import { Customer } from './customer.js'
-import { customerPage, indexPage, runPage } from './pages.js'
+import { Operator } from './operator.js'
+import { billPage, customerPage, indexPage, runPage } from './pages.js'
 
-const customers = new Map()
-for (const name of ['acme', 'globex', 'mallory']) {
-  customers.set(name, new Customer(name, `${name}-token-of-the-example`))
-}
+const operator = new Operator('operator-token-of-the-example')
+await operator.recoverTokens()
 
 const app = express().use(express.urlencoded())
 
 // A real application takes the customer from the login session, not from the URL.
 app.param('customer', (request, response, next, name) => {
-  request.customer = customers.get(name)
+  request.customer = operator.find(name)
   if (request.customer) next()
   else response.sendStatus(404)
 })
 
-app.get('/', (request, response) => {
-  response.send(indexPage([...customers.keys()]))
+app.get('/', async (request, response) => {
+  respond(response, indexPage, await operator.list())
+})
+
+app.post('/customers', async (request, response) => {
+  const { name, plan } = request.body ?? {}
+  if (typeof name !== 'string' || name === '') {
+    response.status(400).type('text').send('a name is required')
+  } else if (operator.find(name)) {
+    response.status(409).type('text').send('this name is taken')
+  } else {
+    await operator.signUp(name, plan)
+    response.redirect(303, `/customers/${name}`)
+  }
 })
 
 app.get('/customers/:customer', async (request, response) => {
@@ -43,6 +53,26 @@ app.post('/customers/:customer', async ({ customer, body }, response) => {
 
 app.get('/customers/:customer/runs/:id', async (request, response) => {
   respond(response, runPage, await request.customer.run(request.params.id))
+})
+
+// A real application lets only its staff use the routes under /admin.
+app.post('/admin/:name/suspend', async (request, response) => {
+  await operator.setSuspended(request.params.name, true)
+  response.redirect(303, '/')
+})
+
+app.post('/admin/:name/resume', async (request, response) => {
+  await operator.setSuspended(request.params.name, false)
+  response.redirect(303, '/')
+})
+
+app.post('/admin/:name/erase', async (request, response) => {
+  await operator.erase(request.params.name)
+  response.redirect(303, '/')
+})
+
+app.get('/admin/:name/bill', async (request, response) => {
+  respond(response, billPage, await operator.bill(request.params.name))
 })
 
 app.use((error, request, response, next) => {

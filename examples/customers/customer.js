@@ -1,4 +1,4 @@
-// Everything that the application asks of jobq.
+// What the application asks of jobq with a customer's token.
 
 import { Client } from 'jobq-sdk'
 

@@ -1,8 +1,20 @@
 // The HTML. Customers control their source, errors, results and logs, so every value is escaped.
 
-export function indexPage(customers) {
-  const links = customers.map((name) => html`<li><a href="/customers/${name}">${name}</a></li>`)
-  return page('Customers', html`<ul>${links}</ul>`)
+export function indexPage(tenants) {
+  return page(
+    'Customers',
+    html`${table(['Customer', 'Plan', 'Usage', 'Actions'], tenants.map(tenantRow))}
+      <h2>Sign up</h2>
+      <form method="post" action="/customers">
+        <label>Name <input name="name" required></label>
+        <label>Plan <select name="plan"><option>free</option><option>pro</option></select></label>
+        <button>Sign up</button>
+      </form>`,
+  )
+}
+
+export function billPage({ customer, usage }) {
+  return page(`Bill for ${customer}`, usageTable(usage))
 }
 
 /** `refused` is a form that wasn't saved. It replaces the empty one, so that the customer can correct it. */
@@ -30,6 +42,17 @@ export function runPage({ id, type, status, result, error, log }) {
   )
 }
 
+function tenantRow({ name, plan, suspended }) {
+  const link = html`<a href="/customers/${name}">${name}</a>`
+  const bill = html`<a href="/admin/${name}/bill">bill</a>`
+  const toggle = suspended ? 'resume' : 'suspend'
+  const actions = html`<form method="post">
+    <button formaction="/admin/${name}/${toggle}">${toggle}</button>
+    <button formaction="/admin/${name}/erase">erase</button>
+  </form>`
+  return [link, plan, bill, actions]
+}
+
 function form({ name, source, hasSecret, schedule, timeout }) {
   // Browsers drop a newline right after <textarea>. Without this one, a script's first line could go missing.
   return html`<form method="post">
@@ -37,7 +60,7 @@ function form({ name, source, hasSecret, schedule, timeout }) {
     <label>Script <textarea name="source" rows="12" required>\n${source}</textarea></label>
     <label>Secret <input name="secret" type="password" placeholder="${hasSecret ? 'unchanged' : 'none'}"></label>
     <label>Schedule <input name="schedule" value="${schedule}" placeholder="0 3 * * * or 30s" required></label>
-    <label>Timeout <input name="timeout" value="${timeout}" placeholder="the maximum"></label>
+    <label>Timeout <input name="timeout" value="${timeout}" placeholder="the default"></label>
     <button>Save</button>
   </form>`
 }

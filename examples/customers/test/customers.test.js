@@ -42,6 +42,31 @@ function assertDead(run, error) {
   assert.match(run.error, error)
 }
 
+describe('signing up', () => {
+  test('creates a customer without scripts', async () => {
+    await site.signUp('acme', 'pro')
+    await site.signUp('globex', 'pro')
+    const overview = await site.signUp('mallory', 'free')
+    assert.deepEqual(overview, { customer: 'mallory', scripts: [], waiting: 0, usage: [] })
+  })
+
+  test('is refused for a name that is taken', async () => {
+    const response = await site.post('/customers', { name: 'acme', plan: 'free' })
+    assert.equal(response.status, 409)
+    assert.equal((await site.tenant('acme')).plan, 'pro')
+  })
+
+  test('is refused for an invalid name or an unknown plan', async () => {
+    assert.equal((await site.post('/customers', { name: 'acme.ping', plan: 'free' })).status, 400)
+    assert.equal((await site.post('/customers', { name: 'initech', plan: 'unlimited' })).status, 400)
+  })
+
+  test('outlasts a restart of the application', async () => {
+    await site.startApp()
+    assert.equal((await site.overview('acme')).customer, 'acme')
+  })
+})
+
 describe('an honest customer', () => {
   test('saves a script that signs its requests on a schedule', async () => {
     for (const [customer, { secret, origin }] of Object.entries(HONEST)) {
@@ -134,7 +159,7 @@ describe('the hostile customer', () => {
     }
   })
 
-  test('cannot exceed the ceiling', async () => {
+  test('cannot exceed the plan', async () => {
     const source = await hostileSource('spin')
     const response = await site.submit('mallory', { name: 'patient', source, timeout: '1h' })
     assert.equal(response.status, 403)
@@ -167,4 +192,37 @@ test('usage is reported to each customer for their own scripts only', async () =
       assert.ok(attempts > 0 && runMs > 0 && fuel > 0)
     }
   }
+})
+
+describe('the operator', () => {
+  test('suspends a customer, who can then read but not save', async () => {
+    await site.administer('mallory', 'suspend')
+    const response = await site.submit('mallory', { name: 'late', source: NOTHING })
+    assert.equal(response.status, 409)
+    assert.ok(await site.script('mallory', 'spin'))
+    await assertPingsArrive()
+  })
+
+  test('resumes a customer, whose scripts then run again', async () => {
+    const since = new Date()
+    await site.administer('mallory', 'resume')
+    await site.waitForRun('mallory', 'flood', since)
+  })
+
+  test('erases a customer, and can still bill them', async () => {
+    await site.administer('mallory', 'erase')
+    assert.equal(await site.tenant('mallory'), undefined)
+    assert.equal((await site.get('/customers/mallory')).status, 404)
+    await assertPingsArrive()
+
+    const { usage } = await site.bill('mallory')
+    assert.ok(usage.some(({ type }) => type === 'mallory.spin'))
+    for (const { type } of usage) assert.ok(type.startsWith('mallory.'), type)
+  })
+
+  test("leaves no scripts or waiting jobs to the next owner of an erased customer's name", async () => {
+    const { scripts, waiting } = await site.signUp('mallory', 'free')
+    assert.deepEqual(scripts, [])
+    assert.equal(waiting, 0)
+  })
 })

@@ -1,4 +1,4 @@
-// Runs the example on free ports, and uses it as a customer would.
+// Runs the example on free ports, and uses it as its customers and its staff would.
 
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 /** How long anything may take on a slow machine, in milliseconds. */
 const WAIT_TIMEOUT = 300_000
 
-/** The secret of each honest customer, and the origin that jobq.toml grants it. */
+/** The secret of each honest customer, and the origin of its receiver. */
 export const HONEST = {
   acme: { secret: 'the-secret-of-acme', origin: 'http://127.0.0.1:8701' },
   globex: { secret: 'the-secret-of-globex', origin: 'http://127.0.0.1:8702' },
@@ -20,6 +20,7 @@ export const HONEST = {
 /** The receivers, the daemon and the web application. */
 export class Site {
   #dir
+  #daemonUrl
   #url
   #children = []
   #origins = new Map()
@@ -32,12 +33,17 @@ export class Site {
     this.#dir = await mkdtemp(join(tmpdir(), 'jobq-customers-'))
     const settings = join(this.#dir, 'jobq.toml')
     await writeFile(settings, this.withRealPorts(await readFile('jobq.toml', 'utf8')))
-    const daemon = await this.#serve(process.env.JOBQ, ['--config', settings, 'run'], {
+    this.#daemonUrl = await this.#serve(process.env.JOBQ, ['--config', settings, 'run'], {
       JOBQ_SERVER__LISTEN: '127.0.0.1:0',
       JOBQ_SECRET_KEY: randomBytes(32).toString('hex'),
     })
 
-    this.#url = await this.#serve(process.execPath, ['app.js'], { PORT: '0', JOBQ_URL: daemon })
+    await this.startApp()
+  }
+
+  /** Starts a new process of the web application, which gets all further requests. */
+  async startApp() {
+    this.#url = await this.#serve(process.execPath, ['app.js'], { PORT: '0', JOBQ_URL: this.#daemonUrl })
   }
 
   async stop() {
@@ -75,10 +81,33 @@ export class Site {
     return fetch(this.#url + path, { headers: { accept } })
   }
 
+  post(path, fields = {}, accept = 'application/json') {
+    return fetch(this.#url + path, { method: 'POST', body: new URLSearchParams(fields), headers: { accept } })
+  }
+
+  /** Returns the overview of the new customer. */
+  async signUp(name, plan) {
+    return json(await this.post('/customers', { name, plan }))
+  }
+
+  /** Suspends, resumes or erases a customer. */
+  async administer(customer, action) {
+    await json(await this.post(`/admin/${customer}/${action}`))
+  }
+
+  async tenant(name) {
+    const tenants = await json(await this.get('/'))
+    return tenants.find((tenant) => tenant.name === name)
+  }
+
+  async bill(customer) {
+    return json(await this.get(`/admin/${customer}/bill`))
+  }
+
   /** Submits a customer's form. */
   submit(customer, { source, ...fields }, accept = 'application/json') {
-    const body = new URLSearchParams({ schedule: '1s', source: this.withRealPorts(source), ...fields })
-    return fetch(`${this.#url}/customers/${customer}`, { method: 'POST', body, headers: { accept } })
+    const form = { schedule: '1s', source: this.withRealPorts(source), ...fields }
+    return this.post(`/customers/${customer}`, form, accept)
   }
 
   /** Submits a form that must be accepted. */
