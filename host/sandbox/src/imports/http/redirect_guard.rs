@@ -66,4 +66,12 @@ mod tests {
             assert_eq!(target(&base, location.as_bytes()).map(|origin| origin.to_string()).as_deref(), expected);
         }
     }
+
+    /// `Url::origin` recursed once for each prefix before url 2.5.9 (RUSTSEC-2026-0592).
+    #[test]
+    fn nested_blob_urls_do_not_overflow_the_stack() {
+        let base = Origin::of(&Uri::from_static("https://hooks.test")).unwrap();
+        let location = "blob:".repeat(12_000) + "https://api.test/";
+        assert_eq!(target(&base, location.as_bytes()), None);
+    }
 }
