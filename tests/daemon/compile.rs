@@ -197,7 +197,7 @@ fn imports_are_checked_before_compiling() {
     component.extend(section(1, &module(&[vec![0, 0x41, 1, 0x0b]], 0x60, &[0, 0])));
     for compiler in [Compiler::in_process(), jobq_with(CompileLimits::default())] {
         let error = compile(&component, &compiler).to_string();
-        assert!(error.starts_with("it imports `acme:tools/gears`"), "{error}");
+        assert!(error.contains("It imports `acme:tools/gears`"), "{error}");
     }
 }
 

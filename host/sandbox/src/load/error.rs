@@ -5,7 +5,7 @@ use rustix::io::Errno;
 use thiserror::Error;
 
 use super::instrument::SHARED_MEMORY;
-use super::missing_imports::MissingImports;
+use super::missing_imports::{MissingImports, first_few, shown};
 use crate::bindings;
 use crate::engine::error::EngineError;
 use crate::limits::memory::table_remedy;
@@ -34,7 +34,7 @@ pub enum LoadError {
     #[error("the file ends unexpectedly: it was truncated, or is still being written")]
     Truncated,
     /// The file is in the WebAssembly text format.
-    #[error("this is WebAssembly in text format; convert it with `wasm-tools parse`")]
+    #[error("convert it with `wasm-tools parse`, because it is WebAssembly in text format")]
     Wat,
     /// The file is some other text, which starts with these characters.
     #[error("this is text, not WebAssembly; it starts with {0:?}")]
@@ -50,28 +50,26 @@ pub enum LoadError {
     NotWasm(String),
     /// A core module that is neither a program nor a handler.
     #[error(
-        "this is a library, which needs a host that calls its functions, such as the JavaScript that came with it: it is a \
-         core module with neither `_start` (a program) nor the `component-type` section of a handler. Use its WASI \
-         command-line build, or build it with the bindings of the world `job-handler` and don't strip that section"
+        "use its WASI command-line build, or build it with the bindings of the world `job-handler` and keep their \
+         `component-type` section. It is a core module with neither that section nor `_start`, so jobq has nothing to call"
     )]
     CoreModule,
     /// The file has imports that this host doesn't provide.
     #[error("{0}")]
     MissingImports(MissingImports),
     /// The file has a shared memory.
-    #[error("it was built for threads, which this host does not support; build it without shared memory")]
+    #[error("build it without shared memory, because this host has no threads")]
     Threads,
     /// The file uses the exception handling instructions that preceded the standard ones.
     #[error(
-        "it uses legacy exceptions (`try` and `catch`), which this host does not support; convert it with `wasm-opt \
-         --all-features --translate-to-exnref`, or build it for standard exceptions (clang: `-mllvm \
-         -wasm-use-legacy-eh=false`)"
+        "convert it with `wasm-opt --all-features --translate-to-exnref`, or build it for standard exceptions (clang: \
+         `-mllvm -wasm-use-legacy-eh=false`). It uses legacy exceptions, which this host does not support"
     )]
     LegacyExceptions,
     /// The file uses an extension, and [`SandboxOptions::wasm_extensions`](crate::SandboxOptions) is off.
     #[error(
-        "it uses exceptions, GC, 64-bit memory or wide arithmetic, which are turned off ({0}); set \
-         `wasm_extensions = true` under `[plugins]` in jobq.toml, and restart the daemon"
+        "set `wasm_extensions = true` under `[plugins]` in jobq.toml, and restart the daemon. It uses exceptions, GC, \
+         64-bit memory or wide arithmetic, which are turned off ({0})"
     )]
     ExtensionsOff(String),
     /// A core module with a `component-type` section that fails to become a component.
@@ -88,23 +86,21 @@ pub enum LoadError {
     NoExecutableMemory(String),
     /// The file was built for WASI 0.3.
     #[error(
-        "it uses asynchronous functions of the component model (WASI 0.3), which stay off until wasmtime ships security \
-         fixes for them; build it for WASI 0.2 (with componentize-qjs: `--sync`)"
+        "build it for WASI 0.2, without `async` functions in its WIT (in Rust: `--target wasm32-wasip2`; with \
+         componentize-qjs: `--sync`). It uses WASI 0.3, whose asynchronous tasks jobq's limits don't cover yet"
     )]
     Async,
     /// The file was built for another version of the contract.
-    #[error(
-        "it was built for the contract `{wanted}`, but this jobq serves `jobq:handler@0.1.x`; rebuild it for 0.1, or update jobq"
-    )]
+    #[error("rebuild it for `jobq:handler@0.1.x`, or update jobq. It was built for the contract `{wanted}`")]
     Contract {
         /// The package name and version that the file was built for.
         wanted: String,
     },
     /// A valid component that isn't a handler.
     #[error(
-        "{}; a handler exports `jobq:handler/handler@0.1.x`, a program `wasi:cli/run@0.2.x` and an HTTP handler \
-         `wasi:http/incoming-handler@0.2.x`: build it for the world `job-handler` of wit/, or as a program with a main \
-         function", exported(.exports)
+        "build it for the world `job-handler` of wit/, or as a program with a main function. It exports {}, but jobq \
+         calls `jobq:handler/handler@0.1.x`, `wasi:cli/run@0.2.x` or `wasi:http/incoming-handler@0.2.x`",
+        exported(.exports)
     )]
     OtherWorld {
         /// The names of the component's exports.
@@ -112,8 +108,8 @@ pub enum LoadError {
     },
     /// A program that is a core module imports a function of WASI with the wrong type.
     #[error(
-        "it imports `{what}` with a different type than in WASI preview 1: {reason}; build it for wasm32 (WASI has no \
-         64-bit version), with a current toolchain"
+        "build it for wasm32 (WASI has no 64-bit version), with a current toolchain. It imports `{what}` with a different \
+         type than in WASI preview 1: {reason}"
     )]
     WrongProgramImport {
         /// The name of the function.
@@ -126,14 +122,13 @@ pub enum LoadError {
     WrongStart,
     /// A program imports WASI, but doesn't export its memory.
     #[error(
-        "it calls WASI, but does not export its memory, so WASI cannot exchange data with it; export it as `memory`, \
-         as linkers do by default"
+        "export its memory as `memory`, as linkers do by default. It calls WASI, which exchanges data through that export"
     )]
     HiddenMemory,
     /// An import or export has the right name and the wrong type.
     #[error(
-        "{what} has a different type than in `jobq:handler@{}` or WASI 0.2: {reason}; regenerate its bindings from \
-         the wit/ of this jobq",
+        "regenerate its bindings from the wit/ of this jobq, because {what} has a different type than in \
+         `jobq:handler@{}` or WASI 0.2: {reason}",
         bindings::CONTRACT
     )]
     WrongType {
@@ -231,11 +226,10 @@ fn over_limit(text: &str, before_minimum: &str) -> Option<(u64, u64)> {
 
 fn exported(exports: &[String]) -> String {
     if exports.is_empty() {
-        return "it exports nothing".into();
+        return "nothing".into();
     }
-    let names: Vec<_> = exports.iter().take(10).map(|name| &name[..name.floor_char_boundary(200)]).collect();
-    let more = if names.len() < exports.len() { " and more" } else { "" };
-    format!("it exports `{}`{more}", names.join("`, `"))
+    let names = exports.iter().map(|name| format!("`{}`", shown(name))).collect();
+    first_few(names, ", ")
 }
 
 #[cfg(test)]

@@ -9,8 +9,9 @@ use super::options::UnknownImports;
 use crate::bindings::CONTRACT;
 use crate::imports::{config, logging, preview1};
 
-/// The list of missing imports is truncated to this many bytes, so that a hostile file can't flood the log.
-const MAX_TEXT: usize = 16 << 10;
+/// A message names at most this many modules or interfaces, and this many functions of each. A file for another host can
+/// have hundreds of imports.
+const MAX_LISTED: usize = 3;
 
 /// Names are truncated to this many characters.
 const MAX_NAME: usize = 200;
@@ -36,12 +37,12 @@ pub(super) enum ItemKind {
     Other,
 }
 
-/// The imports of a file that this host doesn't provide. Displays as their names, followed by the cause and a remedy.
+/// The imports of a file that this host doesn't provide. Displays as a remedy, followed by the first few names.
 #[derive(Debug)]
 pub struct MissingImports {
     /// The missing functions, grouped by module or interface.
     names: BTreeMap<String, BTreeSet<String>>,
-    cause: String,
+    remedy: String,
     /// Whether the file would load if the missing functions were replaced with traps.
     can_trap: bool,
 }
@@ -49,7 +50,7 @@ pub struct MissingImports {
 /// A host other than jobq that a file may have been built for, recognized by an import that only that host provides.
 struct OtherHost {
     provides: fn(&Import<'_>) -> bool,
-    cause: &'static str,
+    remedy: &'static str,
 }
 
 /// The other hosts that a file may have been built for. The first entry that matches a missing import is reported.
@@ -59,44 +60,43 @@ struct OtherHost {
 const OTHER_HOSTS: &[OtherHost] = &[
     OtherHost {
         provides: |import| import.name.starts_with("napi_"),
-        cause: "It is a Node-API addon, which needs Node.js and usually threads; use an external worker",
+        remedy: "use an external worker, because it is a Node-API addon, which needs Node.js and usually threads",
     },
     OtherHost {
         provides: |import| {
             import.module == "wbg" || import.module.starts_with("__wbindgen") || import.name.starts_with("__wb")
         },
-        cause: "It was built with wasm-bindgen for a JavaScript host; build it with `--target wasm32-wasip2` instead",
+        remedy: "build it with `--target wasm32-wasip2`, and not with wasm-bindgen, which needs a JavaScript host",
     },
     OtherHost {
         // Emscripten's optimized builds shorten all names, and name the import module `a`.
         provides: |import| {
             import.module == "a" || import.name.contains("emscripten_") || import.name.starts_with("__syscall_")
         },
-        cause: "It was built with Emscripten for a JavaScript host; build it with wasi-sdk instead",
+        remedy: "build it with wasi-sdk, and not with Emscripten, which needs a JavaScript host",
     },
     OtherHost {
         provides: |import| matches!(import.module, "go" | "gojs"),
-        cause: "It was built by Go for a JavaScript host; build it with `GOOS=wasip1` instead of `GOOS=js`",
+        remedy: "build it with `GOOS=wasip1`, and not with `GOOS=js`, which needs a JavaScript host",
     },
     OtherHost {
         provides: |import| import.module.starts_with("wasix_"),
-        cause: "It was built for WASIX, which only Wasmer runs; build it for WASI",
+        remedy: "build it for WASI, and not for WASIX, which only Wasmer runs",
     },
     OtherHost {
         provides: |import| {
             import.name == "thread-spawn" || matches!(import.ty, TypeRef::Memory(memory) if memory.shared)
         },
-        cause: "It was built for threads, which this host does not support; build it for `wasm32-wasip1` instead of \
-                `wasm32-wasip1-threads`",
+        remedy: "build it for `wasm32-wasip1`, and not for `wasm32-wasip1-threads`, because this host has no threads",
     },
     OtherHost {
         provides: |import| import.module == "env" && import.name == "abort",
-        cause: "It was built for a JavaScript host; build it for WASI (AssemblyScript needs `@assemblyscript/wasi-shim`)",
+        remedy: "build it for WASI (AssemblyScript needs `@assemblyscript/wasi-shim`), and not for a JavaScript host",
     },
 ];
 
-const CUSTOM_HOST: &str = "It was built for a host that provides these, such as the JavaScript that came with it; a core \
-    module gets only WASI preview 1. Build it as a WASI program, and link the missing functions into it";
+const CUSTOM_HOST: &str =
+    "build it as a WASI program with the missing functions linked in, because a core module gets only WASI preview 1";
 
 impl MissingImports {
     /// Returns the imports of a core module that WASI preview 1 doesn't have.
@@ -108,13 +108,13 @@ impl MissingImports {
         }
 
         let host = OTHER_HOSTS.iter().find(|host| missing.iter().any(|import| (host.provides)(import)));
-        let cause = host.map_or(CUSTOM_HOST, |host| host.cause).to_owned();
+        let remedy = host.map_or(CUSTOM_HOST, |host| host.remedy).to_owned();
         let can_trap = missing.iter().all(|import| matches!(import.ty, TypeRef::Func(_)));
         let mut names = BTreeMap::<_, BTreeSet<_>>::new();
         for import in missing {
             names.entry(shown(import.module)).or_default().insert(shown(import.name));
         }
-        Some(Self { names, cause, can_trap })
+        Some(Self { names, remedy, can_trap })
     }
 
     /// Describes the unknown imports of a component. Returns `None` if there are none.
@@ -131,17 +131,17 @@ impl MissingImports {
         }
 
         let can_trap = unknown.iter().all(|import| import.kind != ItemKind::Other);
-        let cause = if names.keys().any(|name| is_newer_contract(name)) {
-            format!("This jobq provides `jobq:handler@{CONTRACT}`; update jobq, or build the handler for this version")
+        let remedy = if names.keys().any(|name| is_newer_contract(name)) {
+            format!("update jobq, or build it for `jobq:handler@{CONTRACT}`, which this version provides")
         } else {
             format!(
-                "jobq provides WASI 0.2, `{}`, `{}` and `jobq:handler@{CONTRACT}`. Build the component without the others, \
-                 or compose it with one that exports them (`wac plug`)",
+                "build it to import only WASI 0.2, `{}`, `{}` and `jobq:handler@{CONTRACT}`, or compose it with a \
+                 component that exports the rest (`wac plug`)",
                 config::NAMES[0],
                 logging::NAMES[0]
             )
         };
-        Some(Self { names, cause, can_trap })
+        Some(Self { names, remedy, can_trap })
     }
 
     /// Marks the imports as those of a file that wouldn't load even if they trapped.
@@ -162,17 +162,24 @@ impl fmt::Display for MissingImports {
             if names.is_empty() {
                 groups.push(format!("`{module}`"));
             } else {
-                let names: Vec<_> = names.iter().map(String::as_str).collect();
-                groups.push(format!("`{}` of `{module}`", names.join("`, `")));
+                let names = names.iter().map(|name| format!("`{name}`")).collect();
+                groups.push(format!("{} of `{module}`", first_few(names, ", ")));
             }
         }
 
-        let list = groups.join("; ");
-        let (start, rest) = list.split_at(list.floor_char_boundary(MAX_TEXT));
-        let more = if rest.is_empty() { "" } else { "… and more" };
-        let remedy = if self.can_trap { TRAP_REMEDY } else { "" };
-        write!(f, "it imports {start}{more}, which this host does not provide. {}{remedy}", self.cause)
+        let list = first_few(groups, "; ");
+        let alternative = if self.can_trap { TRAP_REMEDY } else { "" };
+        write!(f, "{}. It imports {list}, which this host does not provide{alternative}", self.remedy)
     }
+}
+
+/// Joins the first [`MAX_LISTED`] items, and counts the others.
+pub(super) fn first_few(mut items: Vec<String>, separator: &str) -> String {
+    if items.len() > MAX_LISTED {
+        let others = items.split_off(MAX_LISTED);
+        items.push(format!("and {} more", others.len()));
+    }
+    items.join(separator)
 }
 
 /// Escapes and shortens a name for a message.

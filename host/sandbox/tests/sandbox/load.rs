@@ -48,7 +48,7 @@ fn text_is_refused() {
         refusal(b"#!/bin/sh\nexec jobq\n"),
         "this is text, not WebAssembly; it starts with \"#!/bin/sh\\nexec j\""
     );
-    assert_eq!(refusal(b"  (module)"), "this is WebAssembly in text format; convert it with `wasm-tools parse`");
+    assert_eq!(refusal(b"  (module)"), "convert it with `wasm-tools parse`, because it is WebAssembly in text format");
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn invalid_code_is_refused() {
 #[test]
 fn a_module_without_an_entry_point_is_refused() {
     let expected = refusal(&component(r#"(module (func (export "run")))"#));
-    assert!(expected.starts_with("this is a library, which needs a host that calls its functions"), "{expected}");
+    assert!(expected.starts_with("use its WASI command-line build"), "{expected}");
 }
 
 #[test]
@@ -88,23 +88,17 @@ fn a_program_that_is_a_core_module_gets_nothing_but_preview_1() {
     let start = r#"(func (export "_start"))"#;
     let of = |fields: &str| refusal(&component(&format!("(module {fields})")));
     let expected = of(&format!(r#"(import "engine" "render" (func)) {start}"#));
-    assert!(
-        expected
-            .starts_with("it imports `render` of `engine`, which this host does not provide. It was built for a host"),
-        "{expected}"
-    );
+    assert!(expected.starts_with("build it as a WASI program"), "{expected}");
+    assert!(expected.contains("It imports `render` of `engine`, which this host does not provide"), "{expected}");
     let expected = of(&format!(r#"(import "wasi_snapshot_preview1" "fd_teleport" (func)) {start}"#));
-    assert!(
-        expected.starts_with("it imports `fd_teleport` of `wasi_snapshot_preview1`, which this host"),
-        "{expected}"
-    );
+    assert!(expected.contains("It imports `fd_teleport` of `wasi_snapshot_preview1`, which this host"), "{expected}");
     let expected =
         of(&format!(r#"(import "wasi_snapshot_preview1" "fd_write" (func)) (memory (export "memory") 1) {start}"#));
-    assert!(expected.starts_with("it imports `fd_write` with a different type than in WASI preview 1: "), "{expected}");
+    assert!(expected.contains("It imports `fd_write` with a different type than in WASI preview 1: "), "{expected}");
     let yields = r#"(import "wasi_snapshot_preview1" "sched_yield" (func (result i32)))"#;
     for memory in ["", "(memory 1)", r#"(func (export "memory"))"#] {
         let expected = of(&format!("{yields} {memory} {start}"));
-        assert!(expected.starts_with("it calls WASI, but does not export its memory"), "{expected}");
+        assert!(expected.starts_with("export its memory as `memory`"), "{expected}");
     }
     for start in [r#"(func (export "_start") (param i32))"#, r#"(memory (export "_start") 1)"#] {
         assert!(of(start).starts_with("its export `_start` is not a function without parameters and results"));
@@ -123,8 +117,8 @@ fn a_program_that_is_a_core_module_has_the_limits_of_others() {
 fn a_module_for_another_host_is_refused_with_advice() {
     let threads = r#"(import "env" "memory" (memory 1 1 shared)) (import "wasi" "thread-spawn" (func))"#;
     for (imports, names, cause) in [
-        (threads, "`memory` of `env`; `thread-spawn` of `wasi`", "built for threads"),
-        (r#"(import "env" "b" (func)) (import "env" "a" (func))"#, "`a`, `b` of `env`", "such as the JavaScript"),
+        (threads, "`memory` of `env`; `thread-spawn` of `wasi`", "has no threads"),
+        (r#"(import "env" "b" (func)) (import "env" "a" (func))"#, "`a`, `b` of `env`", "gets only WASI preview 1"),
         (r#"(import "env" "emscripten_resize_heap" (func))"#, "`emscripten_resize_heap` of `env`", "Emscripten"),
         (r#"(import "env" "napi_call_function" (func))"#, "`napi_call_function` of `env`", "Node-API"),
         (r#"(import "env" "abort" (func))"#, "`abort` of `env`", "wasi-shim"),
@@ -134,8 +128,8 @@ fn a_module_for_another_host_is_refused_with_advice() {
     ] {
         for exports in ["", r#"(func (export "_start"))"#] {
             let message = refusal(&component(&format!("(module {imports} {exports})")));
-            let rest = message.strip_prefix(&format!("it imports {names}, which this host does not provide. "));
-            assert!(rest.is_some_and(|rest| rest.contains(cause)), "{message}");
+            let parts = message.split_once(&format!(". It imports {names}, which this host does not provide"));
+            assert!(parts.is_some_and(|(remedy, _)| remedy.contains(cause)), "{message}");
             assert_eq!(message.contains("Emscripten"), cause == "Emscripten", "{message}");
         }
     }
@@ -144,8 +138,8 @@ fn a_module_for_another_host_is_refused_with_advice() {
 #[test]
 fn unsupported_proposals_are_named() {
     for (fields, body, expected) in [
-        ("(memory 1 1 shared)", "", "it was built for threads"),
-        ("(tag)", "try catch_all end", "it uses legacy exceptions"),
+        ("(memory 1 1 shared)", "", "build it without shared memory"),
+        ("(tag)", "try catch_all end", "convert it with `wasm-opt"),
     ] {
         let message = refusal(&component(&format!(r#"(module {fields} (func (export "_start") {body}))"#)));
         assert!(message.starts_with(expected), "{message}");
@@ -154,14 +148,18 @@ fn unsupported_proposals_are_named() {
 
 #[test]
 fn a_component_of_another_world_is_refused() {
-    let wanted = "; a handler exports `jobq:handler/handler@0.1.x`, a program `wasi:cli/run@0.2.x` and an HTTP handler \
-        `wasi:http/incoming-handler@0.2.x`: build it for the world `job-handler` of wit/, or as a program with a main function";
-    assert_eq!(refusal(&component("(component)")), format!("it exports nothing{wanted}"));
+    let expected = |exports: &str| {
+        format!(
+            "build it for the world `job-handler` of wit/, or as a program with a main function. It exports {exports}, but \
+             jobq calls `jobq:handler/handler@0.1.x`, `wasi:cli/run@0.2.x` or `wasi:http/incoming-handler@0.2.x`"
+        )
+    };
+    assert_eq!(refusal(&component("(component)")), expected("nothing"));
     let adder = r#"(component
         (core module $m (func (export "add") (param i32 i32) (result i32) (i32.const 3)))
         (core instance $i (instantiate $m))
         (func (export "add") (param "a" u32) (param "b" u32) (result u32) (canon lift (core func $i "add"))))"#;
-    assert_eq!(refusal(&component(adder)), format!("it exports `add`{wanted}"));
+    assert_eq!(refusal(&component(adder)), expected("`add`"));
 }
 
 /// A program with this additional import.
@@ -184,7 +182,7 @@ fn a_valid_program_loads() {
 }
 
 #[test]
-fn every_unknown_import_is_listed() {
+fn the_first_unknown_imports_are_listed() {
     let message = refusal(&importing(
         r#"(import "acme:tools/gears" (instance (export "turn" (func)) (export "stop" (func))))
         (import "acme:tools/types" (instance (export "gear" (type (sub resource)))))
@@ -193,10 +191,17 @@ fn every_unknown_import_is_listed() {
         (import "wasi:config/store@0.2.0-rc.9" (instance (export "get" (func))))
         (import "wasi:random/random@0.2.0" (instance (export "get-random-u64" (func (result u64)))))"#,
     ));
-    let expected = "it imports `stop`, `turn` of `acme:tools/gears`; `gear` of `acme:tools/types`; `shout` of \
-        `jobq:handler/log@0.1.0`; `lonely`; `get` of `wasi:config/store@0.2.0-rc.9`, which this host does not provide. jobq \
-        provides WASI 0.2";
-    assert!(message.starts_with(expected), "{message}");
+    let expected = "It imports `stop`, `turn` of `acme:tools/gears`; `gear` of `acme:tools/types`; `shout` of \
+        `jobq:handler/log@0.1.0`; and 2 more, which this host does not provide";
+    assert!(message.starts_with("build it to import only WASI 0.2") && message.contains(expected), "{message}");
+}
+
+#[test]
+fn hundreds_of_missing_imports_leave_the_refusal_short() {
+    let imports: String = (0..300).map(|n| format!(r#"(import "env" "emscripten_function_{n}" (func))"#)).collect();
+    let message = refusal(&component(&format!("(module {imports})")));
+    assert!(message.starts_with("build it with wasi-sdk") && message.contains("and 297 more of `env`"), "{message}");
+    assert!(message.len() < 400, "{message}");
 }
 
 #[test]
@@ -204,7 +209,7 @@ fn an_import_with_a_different_type_is_refused() {
     let import = r#"(import "jobq:handler/context@0.1.0" (instance (export "is-cancelled" (func (result u32)))))"#;
     let expected = refusal(&importing(import));
     assert!(
-        expected.starts_with("its import `is-cancelled` of `jobq:handler/context@0.1.0` has a different type than in"),
+        expected.contains("its import `is-cancelled` of `jobq:handler/context@0.1.0` has a different type than in"),
         "{expected}"
     );
 }
@@ -218,7 +223,7 @@ fn an_export_with_a_different_type_is_refused() {
         (instance $exported (export "handle" (func $handle)))
         (export "jobq:handler/handler@0.1.0" (instance $exported)))"#;
     let expected = refusal(&component(handler));
-    assert!(expected.starts_with("its export `jobq:handler/handler@0.1.0` has a different type than in"), "{expected}");
+    assert!(expected.contains("its export `jobq:handler/handler@0.1.0` has a different type than in"), "{expected}");
 }
 
 #[test]
@@ -229,8 +234,8 @@ fn a_newer_contract_is_refused() {
         (func $handle (result u32) (canon lift (core func $i "handle")))
         (instance $exported (export "handle" (func $handle)))
         (export "jobq:handler/handler@0.2.0" (instance $exported)))"#;
-    let expected = "it was built for the contract `jobq:handler@0.2.0`, but this jobq serves `jobq:handler@0.1.x`; \
-        rebuild it for 0.1, or update jobq";
+    let expected =
+        "rebuild it for `jobq:handler@0.1.x`, or update jobq. It was built for the contract `jobq:handler@0.2.0`";
     assert_eq!(refusal(&component(handler)), expected);
     assert_eq!(refusal(&importing(r#"(import "jobq:handler/log@0.2.0" (instance))"#)), expected);
 }
@@ -252,8 +257,8 @@ fn a_patch_of_the_contract_is_served() {
 
 #[test]
 fn asynchronous_components_are_refused() {
-    let expected = "it uses asynchronous functions of the component model (WASI 0.3), which stay off until wasmtime \
-        ships security fixes for them; build it for WASI 0.2 (with componentize-qjs: `--sync`)";
+    let expected = "build it for WASI 0.2, without `async` functions in its WIT (in Rust: `--target wasm32-wasip2`; with \
+        componentize-qjs: `--sync`). It uses WASI 0.3, whose asynchronous tasks jobq's limits don't cover yet";
     let task = r#"(component
         (core func $return (canon task.return (result u32)))
         (core module $m (import "" "r" (func (param i32))))
@@ -280,17 +285,14 @@ fn too_many_memories_or_table_elements_are_refused() {
 fn the_invalid_guests_are_refused() {
     let of = |name: &str| refusal(&file(name));
     let expected = of("world_other");
-    assert!(
-        expected.starts_with("it exports `") && expected.contains("; a handler exports `jobq:handler/handler@0.1.x`"),
-        "{expected}"
-    );
+    assert!(expected.starts_with("build it for the world `job-handler`"), "{expected}");
     let expected = of("wrong_type");
-    assert!(expected.starts_with("its export `jobq:handler/handler@0.1.1` has a different type than in"), "{expected}");
+    assert!(expected.contains("its export `jobq:handler/handler@0.1.1` has a different type than in"), "{expected}");
     let expected = of("import_unknown");
     assert!(expected.contains("of `example:teleport/beam@2.1.0`, which this host does not provide"), "{expected}");
     let expected = of("newer_function");
     assert!(expected.contains("of `jobq:handler/context@0.1.9`") && expected.contains("update jobq"), "{expected}");
-    assert!(of("newer_contract").starts_with("it was built for the contract `jobq:handler@0.2.0`"));
+    assert!(of("newer_contract").ends_with("It was built for the contract `jobq:handler@0.2.0`"));
     let expected = of("memory_minimum");
     assert!(
         expected.starts_with("it needs 4.0 GiB of memory to start, more than any job type may have (256.0 MiB)"),
