@@ -10,7 +10,7 @@ use async_trait::async_trait;
 use jobq_harness::TIMEOUT;
 use jobq_memory::MemoryStore;
 use jobq_queue::prelude::*;
-use jobq_queue::{Digest, JobType, NewJob, Outcome, Payload, PluginReport};
+use jobq_queue::{ChangeCursor, Digest, JobType, NewJob, Outcome, Payload, PluginReport};
 use jobq_sandbox::plugins::{Compiler, PluginOptions, Registry};
 use jobq_sandbox::{
     AttemptHandle, AttemptReport, Call, FollowUp, FollowUpError, FollowUps, Grants, Limits, Metering, Owner, Sandbox,
@@ -91,11 +91,15 @@ async fn a_panic_in_a_host_function_is_a_trap_and_frees_the_slot() {
     let options = WorkerOptions { lease: Duration::from_secs(3600), ..WorkerOptions::default() };
     let pool = Pool::start(Setup { store: store.clone(), handlers, options, tracer: None });
     let cases = [(r#"{"jobs": [{"type": "follow"}]}"#, Outcome::Trapped), (r#"{"jobs": []}"#, Outcome::Completed)];
-    for (count, (payload, outcome)) in (1..).zip(cases) {
+    for (payload, outcome) in cases {
         let job = NewJob::new(JobType::parse("follow").unwrap(), Payload::parse(payload.into(), 99).unwrap());
         let id = job.id.clone();
         store.enqueue(vec![NewJob { max_attempts: Some(1), ..job }]).await.unwrap();
-        tokio::time::timeout(TIMEOUT, pool.await_recorded(count)).await.unwrap();
+        let mut seen = ChangeCursor::default();
+        while store.attempts(&id).await.unwrap().is_empty() {
+            let change = store.wait_for_change(seen, TIMEOUT, TIMEOUT);
+            seen = tokio::time::timeout(TIMEOUT, change).await.unwrap().unwrap();
+        }
         let attempt = store.attempts(&id).await.unwrap().remove(0);
         assert_eq!(attempt.outcome, outcome, "{attempt:?}");
         assert!(attempt.error.is_none_or(|error| error.starts_with("the host panicked")));

@@ -1,9 +1,8 @@
 //! Deletes finished jobs that are older than their retention.
 
-use jobq_queue::policy::key::holds;
 use jobq_queue::{Activities, JobRef, Pruned, RetentionByType, Selected, Status, Timestamp, Usage};
 
-use crate::table::Table;
+use crate::table::{Table, holds};
 
 impl Table {
     /// Deletes at most `limit` finished jobs that are older than their retention.
@@ -23,8 +22,14 @@ impl Table {
 
     /// Merges old periods of activity, and keeps what was consumed in them.
     fn fold_activity(&mut self, now: Timestamp) {
-        let folded = self.activity.fold(now.before(Activities::KEPT));
-        self.old_usage.extend(folded.iter().filter_map(Usage::of));
+        let horizon = now.before(Activities::KEPT);
+        for period in std::mem::take(&mut self.activity).into_periods() {
+            let start = if period.start < horizon { Activities::BEGINNING } else { period.start };
+            if start != period.start {
+                self.old_usage.extend(Usage::of(&period));
+            }
+            self.activity.count(start, &period.job_type, |sum| sum.merge(&period.activity));
+        }
         self.old_usage.retain(|usage| usage.day >= now.before(Usage::KEPT));
     }
 

@@ -26,7 +26,7 @@ impl Table {
         self.schedules.retain(|name, _| !changes.removed.contains(name));
         for spec in specs.into_iter().filter(|spec| changes.include(&spec.name)) {
             let name = spec.name.clone();
-            let schedule = Schedule::from_settings(spec, self.schedules.get(&name));
+            let schedule = from_settings(spec, self.schedules.get(&name));
             self.schedules.insert(name, schedule);
         }
         changes
@@ -44,7 +44,7 @@ impl Table {
                 return Err(ScheduleRefusal::OverQuota);
             }
         }
-        let schedule = Schedule { is_from_settings: false, ..Schedule::from_settings(new.spec, old) };
+        let schedule = Schedule { is_from_settings: false, ..from_settings(new.spec, old) };
         Ok(self.schedules.insert(schedule.spec.name.clone(), schedule).is_none())
     }
 
@@ -67,7 +67,7 @@ impl Table {
     /// Fails like [`enqueue`](Self::enqueue), and doesn't advance the schedule in that case.
     pub fn tick(&mut self, tick: Tick, now: Timestamp) -> Result<Ticked, StoreError> {
         let Tick { schedule: seen, next_at, last_at, jobs } = tick;
-        if !self.schedules.get(&seen.spec.name).is_some_and(|schedule| seen.may_tick(schedule)) {
+        if !self.schedules.get(&seen.spec.name).is_some_and(|schedule| may_tick(&seen, schedule)) {
             return Ok(Ticked::Outdated);
         }
         let added = self.enqueue(jobs, now)?;
@@ -106,4 +106,29 @@ impl Table {
         }
         true
     }
+}
+
+/// Creates a schedule from the settings. If it replaces `old`, it keeps the old state, but a changed timing takes effect
+/// from now on.
+fn from_settings(spec: ScheduleSpec, old: Option<&Schedule>) -> Schedule {
+    let mut schedule =
+        Schedule { spec, is_from_settings: true, next_at: None, last_at: None, paused_at: None, error: None };
+    if let Some(old) = old {
+        schedule.last_at = old.last_at;
+        schedule.paused_at = old.paused_at;
+        if have_same_timing(&old.spec, &schedule.spec) {
+            schedule.next_at = old.next_at;
+        }
+    }
+    schedule
+}
+
+/// Returns whether a tick that was computed from `seen` is still valid. `current` is the schedule as it is stored now: it
+/// must not be paused, and must have the same timing and next occurrence.
+fn may_tick(seen: &Schedule, current: &Schedule) -> bool {
+    current.paused_at.is_none() && seen.next_at == current.next_at && have_same_timing(&seen.spec, &current.spec)
+}
+
+fn have_same_timing(one: &ScheduleSpec, other: &ScheduleSpec) -> bool {
+    one.cron == other.cron && one.every_ms == other.every_ms && one.zone == other.zone
 }

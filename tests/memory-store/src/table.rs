@@ -166,3 +166,12 @@ impl Row {
         self.job.lease == lease.token && self.job.worker.as_deref() == Some(lease.worker.as_str())
     }
 }
+
+/// Returns whether a job that has a key, and isn't a successor, holds that key at `now`.
+pub(crate) fn holds(status: Status, unique_until: Option<Timestamp>, now: Timestamp) -> bool {
+    match status {
+        Status::Pending | Status::Running | Status::Failed => true,
+        Status::Completed => unique_until.is_some_and(|until| until > now),
+        Status::Dead | Status::Cancelled => false,
+    }
+}

@@ -28,11 +28,6 @@ pub struct ScheduleSpec {
 impl ScheduleSpec {
     /// The tag that the jobs of a schedule have. Its value is the schedule's name.
     pub const TAG: &'static str = "jobq.schedule";
-
-    /// Returns whether both schedules have the same occurrences.
-    fn has_same_timing(&self, other: &Self) -> bool {
-        self.cron == other.cron && self.every_ms == other.every_ms && self.zone == other.zone
-    }
 }
 
 /// A schedule and its state.
@@ -53,21 +48,6 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// Creates a schedule from the settings. If it replaces `old`, it keeps the old state, but a changed timing takes
-    /// effect from now on.
-    pub fn from_settings(spec: ScheduleSpec, old: Option<&Self>) -> Self {
-        let mut schedule =
-            Self { spec, is_from_settings: true, next_at: None, last_at: None, paused_at: None, error: None };
-        if let Some(old) = old {
-            schedule.last_at = old.last_at;
-            schedule.paused_at = old.paused_at;
-            if old.spec.has_same_timing(&schedule.spec) {
-                schedule.next_at = old.next_at;
-            }
-        }
-        schedule
-    }
-
     /// Checks that an application that is limited to `types` may change or delete this schedule. One that isn't
     /// limited may take over a configured schedule that none of the running `daemons` defines.
     ///
@@ -83,12 +63,6 @@ impl Schedule {
             return Err(ScheduleRefusal::FromSettings);
         }
         Ok(())
-    }
-
-    /// Returns whether a tick that was computed from `self` is still valid. `current` is the schedule as it is stored
-    /// now: it must not be paused, and must have the same timing and next occurrence.
-    pub fn may_tick(&self, current: &Self) -> bool {
-        current.paused_at.is_none() && self.next_at == current.next_at && self.spec.has_same_timing(&current.spec)
     }
 }
 

@@ -7,27 +7,17 @@
 //! 3. Listing and cancelling by key find both jobs, and a signal by key goes to the holder, but is refused if the
 //!    holder has a successor and isn't waiting for that signal.
 //! 4. If the key passes straight to a successor, or to a follow-up of the holder, so do the signals that the holder
-//!    hasn't read.
+//!    hasn't read, unless the new job has one of that name or has no room.
 //!
 //! Only a holder can be claimed, and a unique index allows one unfinished holder per key. Two jobs with one key can
-//! therefore never be leased at once, whichever program inserted them.
+//! therefore never be leased at once, whichever program inserted them. The indexes `jobs__key` and `jobs__unique_until`
+//! contain the unfinished and the completed holders.
 
 use super::wait::Inbox;
-use crate::{Signal, Status, Timestamp};
+use crate::Signal;
 
 /// The reason that pruning reports for keeping completed jobs whose `unique_for` hasn't ended.
 pub const KEY_IS_HELD: &str = "they still hold their unique keys";
-
-/// Returns whether a job that has a key, and isn't a successor, holds that key at `now`.
-///
-/// The indexes `jobs__key` and `jobs__unique_until` contain the unfinished and the completed holders.
-pub fn holds(status: Status, unique_until: Option<Timestamp>, now: Timestamp) -> bool {
-    match status {
-        Status::Pending | Status::Running | Status::Failed => true,
-        Status::Completed => unique_until.is_some_and(|until| until > now),
-        Status::Dead | Status::Cancelled => false,
-    }
-}
 
 /// Returns the names of the holder's `unread` signals that pass to the job that takes over its key. That job keeps the
 /// signals that it has `received` itself, and gets no more than [`Signal::MAX_PER_JOB`] in total.

@@ -1,11 +1,11 @@
-//! Replaces two `wasi:http` functions of wasmtime-wasi-http. Each says why, and when it can go.
+//! Wraps wasmtime-wasi-http's function for sending a request. [`handle`] says why, and when it can go.
 
 use wasmtime::StoreContextMut;
 use wasmtime::component::{Linker, Resource};
 use wasmtime_wasi_http::p2::bindings::http::outgoing_handler::Host as _;
 use wasmtime_wasi_http::p2::bindings::http::types::ErrorCode;
 use wasmtime_wasi_http::p2::types::{HostFutureIncomingResponse, HostOutgoingRequest};
-use wasmtime_wasi_http::{Error, RequestOptions, WasiHttpView};
+use wasmtime_wasi_http::{RequestOptions, WasiHttpView};
 
 use super::bounds::WASI_VERSION;
 use super::host_memory::request_line;
@@ -17,11 +17,9 @@ const MAX_REQUEST_LINE: usize = 128 << 10;
 
 type Sent = Result<Resource<HostFutureIncomingResponse>, ErrorCode>;
 
-/// Replaces wasmtime-wasi-http's `handle` and `http-error-code` with the functions in this module. `linker` must allow
-/// shadowing.
+/// Replaces wasmtime-wasi-http's `handle`. `linker` must allow shadowing.
 pub(super) fn add_to_linker(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
-    linker.instance(&format!("wasi:http/outgoing-handler@{WASI_VERSION}"))?.func_wrap("handle", handle)?;
-    linker.instance(&format!("wasi:http/types@{WASI_VERSION}"))?.func_wrap("http-error-code", error_code)
+    linker.instance(&format!("wasi:http/outgoing-handler@{WASI_VERSION}"))?.func_wrap("handle", handle)
 }
 
 /// Wraps `outgoing-handler.handle`, for three reasons.
@@ -75,25 +73,4 @@ fn code(failure: Failure) -> ErrorCode {
         Failure::RequestFieldsTooLarge => ErrorCode::HttpRequestHeaderSectionSize(Some(fields::MAX_BYTES as u32)),
         _ => ErrorCode::HttpRequestUriInvalid,
     }
-}
-
-/// Replaces `http-error-code`, which returns the code of an error that a response body failed with.
-///
-/// A response body fails with an `Error`, but earlier releases of wasmtime-wasi-http recognised only an `ErrorCode`, so
-/// they never returned a code. No upstream report is known, but 48.0.12 recognises both types. This function can go
-/// once the HTTP tests pass without it.
-fn error_code(
-    mut store: StoreContextMut<'_, Host>,
-    (error,): (Resource<wasmtime::Error>,),
-) -> wasmtime::Result<(Option<ErrorCode>,)> {
-    let error = store.data_mut().http().table.get(&error)?;
-    let of_body = error.downcast_ref::<Error>().map(|error| match error {
-        Error::HttpResponseBodySize(size) => ErrorCode::HttpResponseBodySize(*size),
-        Error::HttpResponseHeaderSectionSize(size) => ErrorCode::HttpResponseHeaderSectionSize(*size),
-        Error::HttpResponseIncomplete => ErrorCode::HttpResponseIncomplete,
-        Error::ConnectionReadTimeout => ErrorCode::ConnectionReadTimeout,
-        Error::ConnectionTerminated => ErrorCode::ConnectionTerminated,
-        _ => ErrorCode::HttpProtocolError,
-    });
-    Ok((of_body.or_else(|| error.downcast_ref().cloned()),))
 }

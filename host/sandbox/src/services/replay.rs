@@ -166,6 +166,10 @@ impl Replay {
 mod tests {
     use super::*;
 
+    const fn step(name: &str) -> Begin<'_> {
+        Begin { name, parent: None, is_once: false }
+    }
+
     fn settled(name: &str) -> RecordedStep {
         RecordedStep { name: name.to_owned(), is_settled: true, ..RecordedStep::default() }
     }
@@ -190,13 +194,13 @@ mod tests {
     #[test]
     fn only_a_replay_may_skip_a_recorded_step() {
         let mut replay = Replay::new(vec![settled("a"), settled("b"), open("c")]);
-        replay.begin(Begin::of("b")).unwrap();
-        assert_eq!(first_missed(replay.begin(Begin::of("new"))), "a");
-        assert_eq!(first_missed(replay.begin(Begin::of("c"))), "a");
+        replay.begin(step("b")).unwrap();
+        assert_eq!(first_missed(replay.begin(step("new"))), "a");
+        assert_eq!(first_missed(replay.begin(step("c"))), "a");
         assert_eq!(first_missed(replay.wait(&[signal("go")])), "a");
         assert_eq!(first_missed(replay.complete()), "a");
         replay.reach("a");
-        replay.begin(Begin::of("new")).unwrap();
+        replay.begin(step("new")).unwrap();
         replay.complete().unwrap();
     }
 
@@ -213,9 +217,9 @@ mod tests {
     #[test]
     fn nested_steps_have_to_be_reached_only_by_their_parent() {
         let mut replay = Replay::new(vec![open("outer"), inside("outer", settled("a"))]);
-        replay.begin(Begin::of("outer")).unwrap();
-        replay.begin(Begin::of("beside")).unwrap();
-        assert_eq!(first_missed(replay.begin(Begin { parent: Some("outer"), ..Begin::of("b") })), "a");
+        replay.begin(step("outer")).unwrap();
+        replay.begin(step("beside")).unwrap();
+        assert_eq!(first_missed(replay.begin(Begin { parent: Some("outer"), ..step("b") })), "a");
         assert_eq!(first_missed(replay.finish("outer")), "a");
         replay.finish("beside").unwrap();
     }
@@ -223,7 +227,7 @@ mod tests {
     #[test]
     fn a_step_and_a_wait_cannot_trade_names() {
         let mut replay = Replay::new(vec![RecordedStep { is_wait: true, ..settled("wait") }, open("step")]);
-        assert!(matches!(replay.begin(Begin::of("wait")), Err(StepError::Diverged(_))));
+        assert!(matches!(replay.begin(step("wait")), Err(StepError::Diverged(_))));
         assert!(matches!(replay.wait(&[signal("step")]), Err(StepError::Diverged(_))));
     }
 

@@ -88,13 +88,6 @@ pub struct Begin<'a> {
     pub is_once: bool,
 }
 
-impl<'a> Begin<'a> {
-    /// Returns the request for an ordinary step that isn't inside another.
-    pub const fn of(name: &'a str) -> Self {
-        Self { name, parent: None, is_once: false }
-    }
-}
-
 /// What a handler finds when it begins a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StepState {

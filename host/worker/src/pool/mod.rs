@@ -156,11 +156,6 @@ impl Pool {
         self.state.attempts.recorded()
     }
 
-    /// Waits until this pool has recorded the outcomes of `count` attempts since it started.
-    pub async fn await_recorded(&self, count: u64) {
-        self.state.attempts.await_recorded(count).await;
-    }
-
     /// Waits until the pool is idle and no job of a type that it serves is due.
     ///
     /// Follow-ups and retries that are due immediately run first. This doesn't wait for jobs that are due later, have

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::future::BoxFuture;
 use jobq_sandbox::AttemptHandle;
-use tokio::sync::{Notify, watch};
+use tokio::sync::watch;
 use tokio_util::task::TaskTracker;
 
 use super::cpu_runtime::CpuRuntime;
@@ -19,7 +19,6 @@ pub(crate) struct Attempts {
     in_flight: Arc<InFlight>,
     cpu_runtime: CpuRuntime,
     recorded: AtomicU64,
-    recorded_changed: Notify,
     /// How many outcomes are waiting for disk space. No job is claimed meanwhile, because its outcome would wait too,
     /// and be lost if the daemon stopped.
     pub(crate) waiting_for_room: watch::Sender<usize>,
@@ -54,22 +53,10 @@ impl Attempts {
     /// Counts an attempt whose outcome is now in the store.
     pub(crate) fn count_recorded(&self) {
         self.recorded.fetch_add(1, Ordering::Relaxed);
-        self.recorded_changed.notify_waiters();
     }
 
     /// Returns how many outcomes the pool has recorded since it started.
     pub(crate) fn recorded(&self) -> u64 {
         self.recorded.load(Ordering::Relaxed)
-    }
-
-    /// Waits until the pool has recorded `count` outcomes since it started.
-    pub(crate) async fn await_recorded(&self, count: u64) {
-        loop {
-            let changed = self.recorded_changed.notified();
-            if self.recorded() >= count {
-                return;
-            }
-            changed.await;
-        }
     }
 }

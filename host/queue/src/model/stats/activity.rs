@@ -181,18 +181,6 @@ impl Tally {
         self.count(now, receipt.job_type.as_str(), |activity| activity.consume(receipt));
     }
 
-    /// Merges the periods that began before `horizon` into the catch-all period at [`Activities::BEGINNING`], and
-    /// returns them.
-    pub fn fold(&mut self, horizon: Timestamp) -> Vec<ActivityPeriod> {
-        let recent = self.0.split_off(&horizon);
-        let mut old: Vec<_> = Self(std::mem::replace(&mut self.0, recent)).into_periods().collect();
-        for period in &old {
-            self.count(Activities::BEGINNING, &period.job_type, |sum| sum.merge(&period.activity));
-        }
-        old.retain(|period| period.start != Activities::BEGINNING);
-        old
-    }
-
     /// Returns all counts, by period and type.
     pub fn into_periods(self) -> impl Iterator<Item = ActivityPeriod> {
         let of_period = |(start, types): (Timestamp, BTreeMap<String, Activity>)| {

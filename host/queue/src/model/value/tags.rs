@@ -61,11 +61,6 @@ impl Tags {
         Ok(())
     }
 
-    /// Removes a tag.
-    pub fn remove(&mut self, name: &str) {
-        self.0.remove(name);
-    }
-
     /// Returns the value of a tag.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.0.get(name).map(String::as_str)

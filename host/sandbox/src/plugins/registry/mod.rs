@@ -38,8 +38,6 @@ pub struct Registry {
     /// A channel that closes when the registry's thread ends.
     thread_alive: watch::Receiver<()>,
     loads: Arc<LoadCounts>,
-    /// Whether a [`Message::Scan`] is waiting, so that a burst of file events causes only one scan.
-    scan_requested: Arc<AtomicBool>,
 }
 
 impl Registry {
@@ -68,6 +66,7 @@ impl Registry {
         let table = Arc::new(ArcSwap::default());
         let changes = Arc::new(watch::Sender::default());
         let loads = Arc::new(LoadCounts::default());
+        // Whether a `Message::Scan` is waiting, so that a burst of file events causes only one scan.
         let scan_requested = Arc::new(AtomicBool::new(false));
         let cache = Cache::open(&options.cache);
 
@@ -105,8 +104,7 @@ impl Registry {
         thread.publish();
 
         let (alive, thread_alive) = watch::channel(());
-        let registry =
-            Arc::new(Self { table, messages, changes, loads, scan_requested: scan_requested.clone(), thread_alive });
+        let registry = Arc::new(Self { table, messages, changes, loads, thread_alive });
         std::thread::Builder::new().name("plugins".into()).spawn(move || {
             let _alive = alive;
             thread.run(&inbox, &scan_requested);
@@ -175,12 +173,6 @@ impl Registry {
         let (reply, response) = oneshot::channel();
         _ = self.messages.send(Message::ListUpgrades(reply));
         response.await.unwrap_or_default()
-    }
-
-    /// Scans the directory now.
-    pub fn scan(&self) {
-        self.scan_requested.store(true, Ordering::Release);
-        _ = self.messages.send(Message::Scan);
     }
 }
 
