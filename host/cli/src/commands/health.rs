@@ -6,16 +6,13 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use http_body_util::{BodyExt, Empty, Limited};
+use hyper::StatusCode;
 use hyper::body::Bytes;
-use hyper::client::conn::http1;
-use hyper::header::{CONNECTION, HOST};
-use hyper::{Request, StatusCode};
-use hyper_util::rt::TokioIo;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
-use tokio_rustls::TlsConnector;
+use hyper_rustls::HttpsConnectorBuilder;
+use hyper_util::client::legacy::Client;
+use hyper_util::rt::TokioExecutor;
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
+use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
 
@@ -37,15 +34,12 @@ Examples:
   jobq health
   HEALTHCHECK --start-period=60s CMD [\"jobq\", \"health\"]  # in a Dockerfile";
 
-#[derive(Debug, clap::Args)]
-pub(crate) struct Args {}
-
 /// How long the daemon may take to respond.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 const MAX_RESPONSE_BYTES: usize = 4 << 10;
 
-pub(crate) fn run(_: &Args, context: &Context) -> anyhow::Result<Code> {
+pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
     let server = context.queue_settings()?.server;
     let Some(address) = server.listen.map(reachable) else {
         let failure = Failure::new(Code::Unexpected, "cannot reach the daemon: `listen` in [server] is \"off\"");
@@ -73,29 +67,15 @@ pub(crate) fn run(_: &Args, context: &Context) -> anyhow::Result<Code> {
 
 /// Requests `/readyz`, and returns the status and the body of the response.
 async fn probe(address: SocketAddr, is_secure: bool) -> anyhow::Result<(StatusCode, String)> {
-    let stream = TcpStream::connect(address).await?;
-    if !is_secure {
-        return get(stream, address).await;
-    }
-
-    let provider = Arc::new(ring::default_provider());
-    let tls = ClientConfig::builder_with_provider(provider.clone())
+    let tls = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(AnyCertificate(provider)))
+        .with_custom_certificate_verifier(Arc::new(AnyCertificate))
         .with_no_client_auth();
-    let stream = TlsConnector::from(Arc::new(tls)).connect(ServerName::from(address.ip()), stream).await?;
-    get(stream, address).await
-}
-
-async fn get<S>(stream: S, address: SocketAddr) -> anyhow::Result<(StatusCode, String)>
-where
-    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-{
-    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-    tokio::spawn(connection);
-    let request = Request::get("/readyz").header(HOST, address.to_string()).header(CONNECTION, "close");
-    let response = sender.send_request(request.body(Empty::<Bytes>::new())?).await?;
+    let connector = HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1().build();
+    let client = Client::builder(TokioExecutor::new()).build::<_, Empty<Bytes>>(connector);
+    let scheme = if is_secure { "https" } else { "http" };
+    let response = client.get(format!("{scheme}://{address}/readyz").parse()?).await?;
     let status = response.status();
     let body =
         Limited::new(response.into_body(), MAX_RESPONSE_BYTES).collect().await.map_err(anyhow::Error::from_boxed)?;
@@ -106,7 +86,7 @@ where
 /// connects to an IP address. Skipping it is safe: the probe sends nothing secret, and real clients still verify the
 /// certificate.
 #[derive(Debug)]
-struct AnyCertificate(Arc<CryptoProvider>);
+struct AnyCertificate;
 
 impl ServerCertVerifier for AnyCertificate {
     fn verify_server_cert(
@@ -122,25 +102,23 @@ impl ServerCertVerifier for AnyCertificate {
 
     fn verify_tls12_signature(
         &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
+        _: &[u8],
+        _: &CertificateDer<'_>,
+        _: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let algorithms = &self.0.signature_verification_algorithms;
-        tokio_rustls::rustls::crypto::verify_tls12_signature(message, certificate, signed, algorithms)
+        Ok(HandshakeSignatureValid::assertion())
     }
 
     fn verify_tls13_signature(
         &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
+        _: &[u8],
+        _: &CertificateDer<'_>,
+        _: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let algorithms = &self.0.signature_verification_algorithms;
-        tokio_rustls::rustls::crypto::verify_tls13_signature(message, certificate, signed, algorithms)
+        Ok(HandshakeSignatureValid::assertion())
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.signature_verification_algorithms.supported_schemes()
+        ring::default_provider().signature_verification_algorithms.supported_schemes()
     }
 }
