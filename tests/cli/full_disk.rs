@@ -15,7 +15,7 @@ fn on_a_small_disk(project: &TestProject, script: &str) -> CommandOutput {
 
 fn project() -> TestProject {
     let project = TestProject::new("");
-    assert_eq!(project.jobq(&["enqueue", "--bulk", "/dev/null"]).code, 0);
+    assert_eq!(project.jobq(&["migrate"]).code, 0);
     let insert = format!(
         "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {JOBS})
          INSERT INTO jobs (type, payload, status, completed_at)

@@ -10,8 +10,8 @@ use jobq_sandbox::plugins::Precompiled;
 
 use crate::commands::{
     backup, bench, cancel, check, cleanup, completions, dead, delete, demo, deploy, deployment, dev, edit, engine,
-    enqueue, health, import, init, list, logs, man, many, move_queue, pause, plugin, reload, resume, retry, run,
-    schedule, schema, show, signal, status, token, top, types, wait, why,
+    enqueue, health, import, init, list, logs, man, many, migrate, move_queue, pause, plugin, reload, resume, retry,
+    run, schedule, schema, show, signal, status, token, top, types, wait, why,
 };
 use crate::context::{Context, Global};
 use crate::exit::Code;
@@ -108,6 +108,9 @@ enum Command {
     /// Back up a SQLite database while it is in use
     #[command(after_help = backup::HELP)]
     Backup(backup::Args),
+    /// Create or upgrade the queue's tables
+    #[command(after_help = migrate::HELP)]
+    Migrate,
     /// Print the SQL that creates the queue's tables
     #[command(after_help = schema::HELP)]
     Schema,
@@ -119,7 +122,7 @@ enum Command {
     Move(move_queue::Args),
     /// Check whether the daemon is ready
     #[command(after_help = health::HELP)]
-    Health(health::Args),
+    Health,
     /// Check the settings, plugins and machine for problems
     #[command(after_help = check::HELP)]
     Check(check::Args),
@@ -283,10 +286,11 @@ fn dispatch(
         Command::Wait(args) => wait::run(&args, context),
         Command::Cleanup(args) => cleanup::run(&args, context),
         Command::Backup(args) => backup::run(&args, context),
+        Command::Migrate => migrate::run(context),
         Command::Schema => schema::run(context),
         Command::Import => import::run(context),
         Command::Move(args) => move_queue::run(args, context),
-        Command::Health(args) => health::run(&args, context),
+        Command::Health => health::run(context),
         Command::Check(args) => check::run(&args, context),
         Command::Deploy(args) => deploy::run(&args, context),
         Command::Deployment(command) => deployment::run(&command, context),

@@ -14,7 +14,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Inspect jobs", &["status", "top", "list", "show", "logs", "why", "dead", "wait"]),
     ("Change jobs", &["retry", "cancel", "signal", "edit", "delete"]),
     ("Operate the queue", &["pause", "resume", "reload", "schedule", "token", "check", "health", "bench"]),
-    ("Manage the database", &["backup", "cleanup", "schema", "import", "move"]),
+    ("Manage the database", &["backup", "cleanup", "migrate", "schema", "import", "move"]),
     ("Set up your shell", &["completions", "man"]),
 ];
 

@@ -23,6 +23,7 @@ pub(crate) mod list;
 pub(crate) mod logs;
 pub(crate) mod man;
 pub(crate) mod many;
+pub(crate) mod migrate;
 pub(crate) mod move_queue;
 pub(crate) mod pause;
 pub(crate) mod plugin;

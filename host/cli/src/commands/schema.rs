@@ -6,7 +6,7 @@ use crate::print::output;
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
-`jobq run` and `jobq enqueue` normally create the tables for you. If jobq's
+`jobq run` and `jobq migrate` normally create the tables for you. If jobq's
 database role isn't allowed to create tables, have the database owner run this
 SQL once, and again whenever an upgrade requires it.
 

@@ -11,7 +11,7 @@ use crate::TableName;
 #[non_exhaustive]
 pub enum OpenError {
     /// The schema has no such queue.
-    #[error("the database has no queue `{table}`\nhint: `jobq run` and `jobq enqueue` create it")]
+    #[error("the database has no queue `{table}`\nhint: `jobq run` and `jobq migrate` create it")]
     NoTable {
         /// The queue's table.
         table: TableName,

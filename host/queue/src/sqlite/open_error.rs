@@ -14,13 +14,13 @@ use crate::model::value::table_name::TableName;
 #[non_exhaustive]
 pub enum OpenError {
     /// There is no such file.
-    #[error("there is no database `{}`\nhint: `jobq run` and `jobq enqueue` create it", .database.display())]
+    #[error("there is no database `{}`\nhint: `jobq run` and `jobq migrate` create it", .database.display())]
     NoDatabase {
         /// The file.
         database: PathBuf,
     },
     /// The file has no such queue.
-    #[error("the database has no queue `{table}`\nhint: `jobq run` and `jobq enqueue` create it")]
+    #[error("the database has no queue `{table}`\nhint: `jobq run` and `jobq migrate` create it")]
     NoTable {
         /// The queue's table.
         table: TableName,

@@ -16,8 +16,8 @@ const INTRODUCTION: &str = "With `-o json`, a command prints one object, or an a
     and many commands print its objects:";
 
 /// Commands that print no JSON, or only benchmark figures.
-const UNDOCUMENTED: [&str; 9] =
-    ["bench throughput", "completions", "dev", "engine build", "health", "man", "run", "schema", "top"];
+const UNDOCUMENTED: [&str; 10] =
+    ["bench throughput", "completions", "dev", "engine build", "health", "man", "migrate", "run", "schema", "top"];
 
 pub(super) fn page(openapi: &Value) -> Vec<String> {
     let shared = json_samples::shared();

@@ -86,7 +86,7 @@ class Statements:
             if _is_missing_table(error):
                 raise QueueNotFound(
                     f"this database has no table {self._jobs}. Point `queue.database` in jobq.toml at it and run "
-                    "`jobq enqueue --bulk /dev/null` to create the queue, or pass `table=` or `schema=` to the client"
+                    "`jobq migrate` to create the queue, or pass `table=` or `schema=` to the client"
                 ) from error
             raise
 
