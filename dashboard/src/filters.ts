@@ -33,7 +33,7 @@ const TEXT_NAMES = Object.keys(LABELS) as TextName[];
 export const STATUSES: JobStatus[] = ['pending', 'running', 'failed', 'completed', 'dead', 'cancelled'];
 export const WAITING_STATUSES: JobStatus[] = ['pending', 'failed'];
 export const ENDED_STATUSES: JobStatus[] = ['completed', 'dead', 'cancelled'];
-export const WAITING = ['due', 'scheduled', 'blocked'];
+export const WAITING = ['due', 'scheduled', 'blocked', 'suspended'];
 
 export const NO_FILTERS = { ...Object.fromEntries(TEXT_NAMES.map((name) => [name, ''])), status: [], tag: [] } as unknown as Filters;
 

@@ -106,3 +106,26 @@ fn it_stops_if_it_cannot_bundle() {
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(5) && stderr.contains("node is missing"), "{stderr}");
 }
+
+#[test]
+fn a_job_that_awaits_a_signal_is_called_suspended_everywhere() {
+    let project = TestProject::new("");
+    project.plugin("steps", "steps");
+    let mut dev = start(&project, &["dev"]);
+    let later = project.enqueue("steps", "[]", &["--in", "1h"]);
+    let id = project.enqueue("steps", r#"[{"op": "signal", "name": "go"}]"#, &[]);
+    assert!(dev.await_line(&format!("steps {id}: suspended after")).ends_with("it waits for the signal `go`"));
+
+    for command in [&["list"][..], &["show", &id], &["wait", &id, "--timeout", "1ms"]] {
+        let output = project.jobq(command);
+        let text = output.stdout + &output.stderr;
+        assert_eq!(text.matches("suspended").count(), 1, "{command:?}: {text}");
+    }
+    assert_eq!(project.show(&id)["waiting"], "suspended");
+    assert_eq!(project.jobq(&["list", "--status", "suspended", "-q"]).stdout.trim(), id);
+    project.assert_exit(&["list", "--status", "suspended,dead"], 2, "can't be combined");
+    project.assert_exit(&["cancel", "--status", "suspended"], 0, "");
+    assert_eq!(project.show(&id)["status"], "cancelled");
+    assert_eq!(project.show(&later)["status"], "pending");
+    dev.stop();
+}

@@ -932,8 +932,8 @@ export interface components {
              */
             until: string | null;
             /**
-             * @description Only pending or failed jobs that are waiting for a worker (`due`), their scheduled time (`scheduled`) or their
-             *     parents (`blocked`).
+             * @description Only pending or failed jobs that are waiting for a worker (`due`), their scheduled time (`scheduled`), their
+             *     parents (`blocked`), or a signal, other jobs or a sleep in their handler (`suspended`).
              * @default null
              */
             waiting: string | null;
@@ -1879,7 +1879,7 @@ export interface components {
             until: components["schemas"]["Instant"] | null;
         };
         /** @enum {string} */
-        WaitingFor: "due" | "scheduled" | "blocked";
+        WaitingFor: "due" | "scheduled" | "blocked" | "suspended";
         /** @description An explanation of why a job isn't running. */
         Why: {
             /** @description The job's id. */

@@ -25,14 +25,6 @@ function finishOf(step: Step): number {
   return Date.parse(step.finished_at ?? step.begun_at);
 }
 
-/** Returns the wait that best explains why a job is suspended. The losers of a race stay open, but rarely matter any more. */
-export function mainWait(job: JobDetails): Step | undefined {
-  if (!job.wait) return undefined;
-  const open = job.steps.filter((step) => step.state === 'waiting');
-  const current = open.filter((step) => !winnerOver(step, job));
-  return current.find((step) => !isTimed(step)) ?? current[0] ?? open[0];
-}
-
 /** Returns whether `step` is a sleep or is in a backoff, both of which a new due time can end. */
 function isTimed(step: Step): boolean {
   return step.waits_for === 'sleep' || step.waits_for === 'backoff';

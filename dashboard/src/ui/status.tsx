@@ -23,9 +23,11 @@ export const TONES: Record<JobStatus, Tone> = {
   cancelled: 'quiet',
 };
 
-/** With `waiting`, a pending job is shown as due, scheduled or blocked. */
+const WAITING_ICONS = { due: 'pending', scheduled: 'scheduled', blocked: 'blocked', suspended: 'paused' } as const;
+
+/** With `waiting`, a pending job is shown as due, scheduled, blocked or suspended. */
 export function Status({ status, waiting }: { status: JobStatus; waiting?: JobSummary['waiting'] }) {
-  if (status === 'pending' && waiting) return <State icon={waiting === 'due' ? 'pending' : waiting} tone="quiet" text={waiting} />;
+  if (status === 'pending' && waiting) return <State icon={WAITING_ICONS[waiting]} tone="quiet" text={waiting} />;
   return <State icon={status} tone={TONES[status]} text={status} />;
 }
 

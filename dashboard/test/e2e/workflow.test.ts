@@ -38,7 +38,7 @@ test('a workflow that catches a failure, sleeps and races is one attempt', async
   const daemon = await start({ scripts: { checkout: CHECKOUT } });
   await page.goto(`${daemon.url}/#/jobs/${await daemon.enqueue({}, { type: 'checkout' })}`);
   await expect(row(page, 'cool-off')).toContainText('Wakes in 35h');
-  await expect(page.locator('.head')).toContainText('sleeping');
+  await expect(page.locator('.head')).toContainText('suspended');
   await expect(page.getByRole('heading', { name: /^Attempt/ })).toHaveText(['Attempt 1 waiting']);
   await expect(row(page, 'card')).toContainText('failed, caught');
   await expect(row(page, 'card')).toContainText('card declined');

@@ -4,7 +4,7 @@ import type { Attempt, AttemptOutcome, AwaitedJob, AwaitedJobs, JobDetails, JobS
 import { passagesFrom, passagesOf } from '../../src/timeline/replay';
 import { timelineOf } from '../../src/timeline/rows';
 import { timesOf } from '../../src/timeline/runs';
-import { mainWait, nextSleep, previewOf, shownValue, unawaited } from '../../src/timeline/waits';
+import { nextSleep, previewOf, shownValue, unawaited } from '../../src/timeline/waits';
 
 /** All times are milliseconds since 1970. */
 const at = (ms: number) => new Date(ms).toISOString();
@@ -93,7 +93,7 @@ test.describe('waits', () => {
     listed: [child('dead', 'dead'), ...Array.from({ length: 99 }, (_, n) => child(`${n}`, 'completed'))],
   };
 
-  test('a job that sleeps after a race is described by that sleep', () => {
+  test('a new due time moves the sleep that began after a race', () => {
     const steps = [
       step('approve', 2, 90, 1_010, SIGNAL),
       step('reject', 2, 90, null, { ...SIGNAL, state: 'waiting' }),
@@ -101,7 +101,6 @@ test.describe('waits', () => {
       step('cool-off', 2, 1_050, null, { ...SLEEP, state: 'waiting', until: at(10_000) }),
     ];
     const asleep = job({ wait: {} as Wait, steps });
-    expect(mainWait(asleep)?.name).toBe('cool-off');
     expect(nextSleep(asleep)?.name).toBe('cool-off');
   });
 

@@ -49,7 +49,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     // List the dead jobs and retry them.
     let dead = Filter { states: vec![Status::Dead], order: Order::Ended, limit: 50, ..Filter::default() };
     for job in store.summaries(dead).await?.jobs {
-        println!("{} died: {}", job.id, job.error.unwrap_or_default());
+        println!("{} died: {}", job.id, job.error.as_deref().unwrap_or_default());
         store.retry(&job.id, Arc::new(RetryPolicies::default()), DropSteps::None).await?;
     }
     println!("{}", summary(&store.counts().await?));

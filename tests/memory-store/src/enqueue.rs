@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::collections::HashMap;
 
-use jobq_queue::policy::key::holds;
 use jobq_queue::policy::replace::{self, Replacement, cycle_refusal, superseded_error};
 use jobq_queue::{
     AttemptRules, CancelledBy, Crashes, Dependency, Due, Enqueued, Id, Job, JobRef, Key, Lease, NewJob, OnDuplicate,
@@ -11,7 +10,7 @@ use jobq_queue::{
 };
 
 use crate::history::{History, Row};
-use crate::table::Table;
+use crate::table::{Table, holds};
 
 impl Table {
     /// Enqueues jobs atomically and returns one result per job, in input order.
@@ -284,6 +283,7 @@ fn new_row(new: NewJob, reference: JobRef, now: Timestamp) -> Job {
         payload: new.payload.into_text(),
         status: Status::Pending,
         blocked: false,
+        stopped_at_wait: false,
         cancelled_by: None,
         priority: new.priority,
         attempts: 0,

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jobq_queue::{
-    Activities, Counts, DigestPrefix, Filter, Job, JobLink, JobRef, JobSummary, JobTime, JobType, Order, Overview,
-    Page, Position, Search, Selected, Status, Timestamp, TypeOverview, TypePattern, Usage, WaitingTypes,
+    Activities, Counts, DigestPrefix, Filter, Job, JobLink, JobRef, JobTime, JobType, Order, Overview, Page, Position,
+    Search, Selected, Status, Timestamp, TypeOverview, TypePattern, Usage, WaitingTypes,
 };
 
 use crate::indexes::ClaimPosition;
@@ -61,12 +61,19 @@ impl Table {
             && is(&filter.group, job.group.as_deref())
             && filter.tags.iter().all(|(name, value)| job.tags.get(name) == Some(value))
             && filter.among.as_ref().is_none_or(|jobs| jobs.contains(&job.reference))
-            && filter.waiting.is_none_or(|waiting| JobSummary::from(job).waiting(now) == Some(waiting))
+            && filter.waiting.is_none_or(|waiting| self.with_waits(job).waiting(now) == Some(waiting))
             && filter.search.as_ref().is_none_or(|search| has_text(job, search))
             && (filter.enqueued_by.is_none() || filter.enqueued_by == job.enqueued_by)
             && filter.error.as_ref().is_none_or(contains)
             && filter.digest.as_ref().is_none_or(ran)
             && (!has_period || at.is_some_and(|at| (first..=last).contains(&at)))
+    }
+
+    /// Returns a stored job with [`Job::stopped_at_wait`] filled in, which is derived from its steps.
+    pub(crate) fn with_waits(&self, job: &Job) -> Job {
+        let row = &self.rows[&job.reference];
+        let stopped_at_wait = row.job.status == Status::Pending && row.open_waits().next().is_some();
+        Job { stopped_at_wait, ..job.clone() }
     }
 
     /// Returns the jobs that satisfy `predicate`, newest first.

@@ -103,7 +103,7 @@ impl MemoryStore {
 impl State {
     /// Returns `job` as users should see it: a job that is leased but known not to have started is shown as pending.
     fn shown(&self, job: &Job) -> Job {
-        let mut shown = job.clone();
+        let mut shown = self.table.with_waits(job);
         let worker = job.worker.as_deref().unwrap_or_default();
         let lease = Lease { job: job.reference, token: job.lease, worker: WorkerName::new(worker) };
         if job.status == Status::Running && !self.daemons.may_have_started(&lease) {
@@ -293,7 +293,7 @@ impl Inspector for MemoryStore {
                 job.payload.clear();
             }
         }
-        Ok(Page { jobs: jobs.iter().map(JobSummary::from).collect(), next, compared })
+        Ok(Page { jobs: jobs.into_iter().map(JobSummary::from).collect(), next, compared })
     }
 
     async fn matching(&self, filter: Filter, limit: usize) -> Result<usize, StoreError> {

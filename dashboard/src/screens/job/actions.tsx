@@ -7,7 +7,7 @@ import { hasToken } from '../../api/client';
 import type { JobDetails } from '../../api/schema';
 import { commandLine, curl } from '../../commands';
 import { ENDED_STATUSES } from '../../filters';
-import { mainWait, nextSleep } from '../../timeline/waits';
+import { nextSleep } from '../../timeline/waits';
 import { Action } from '../../ui/action';
 import { copy } from '../../ui/copy';
 import { askCancel, askDelete, askEdit, askReschedule, askRunAgain, reschedule, wake } from './dialogs';
@@ -18,14 +18,14 @@ export function JobActions({ job }: { job: JobDetails }) {
   const isPending = job.status === 'pending';
   const hasEnded = ENDED_STATUSES.includes(job.status);
   const takesSignals = !hasEnded || job.status === 'dead';
-  const waitsFor = mainWait(job)?.waits_for;
+  const waitsFor = job.wait?.kind;
   const sleep = nextSleep(job);
   // A new due time moves the end of a sleep, but can't end a wait for a signal or for other jobs.
   const canReschedule = job.waiting !== null && (job.wait === null || sleep !== undefined);
   return (
     <div class="actions">
       {allows('retry') && <Action needs="operate" primary run={() => changeJob('retry', job)}>Retry</Action>}
-      {isPending && !job.wait && job.waiting === 'scheduled' && (
+      {isPending && job.waiting === 'scheduled' && (
         <Action needs="operate" primary run={() => reschedule(job.id, { in: '0s' })}>Run now</Action>
       )}
       {sleep && <Action needs="operate" primary={waitsFor === sleep.waits_for} run={() => wake(job.id, sleep.name)}>Wake now</Action>}

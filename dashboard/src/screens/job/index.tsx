@@ -7,7 +7,6 @@ import { capitalize, duration, localTime, workerName } from '../../format';
 import { RUNNING_MS, STALE_MS } from '../../repeat';
 import { useResource } from '../../resource';
 import { timesOf } from '../../timeline/runs';
-import { mainWait } from '../../timeline/waits';
 import { CopyButton } from '../../ui/copy';
 import { Loaded } from '../../ui/loaded';
 import { Prose } from '../../ui/problem';
@@ -35,13 +34,12 @@ function staleAfter(job: JobDetails): number {
 
 function Details({ job }: { job: JobDetails }) {
   const hasSteps = job.steps.length > 0;
-  const suspended = mainWait(job)?.waits_for === 'sleep' ? 'sleeping' : 'waiting';
   return (
     <article class="job">
       <header class="head">
         <div>
           <h1>{job.type}</h1>
-          {job.wait ? <State icon="paused" tone="quiet" text={suspended} /> : <Status status={job.status} waiting={job.waiting} />}
+          <Status status={job.status} waiting={job.waiting} />
           {job.attempts_log.at(-1)?.denied && <State icon="warning" tone="warn" text="denied access" />}
           <span class="id">
             <code>{job.id}</code>

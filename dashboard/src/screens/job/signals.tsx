@@ -4,7 +4,6 @@ import { ApiError, sendJson } from '../../api/client';
 import type { JobDetails, SentSignal, Signal } from '../../api/schema';
 import { bytes } from '../../format';
 import { withJson } from '../../json';
-import { mainWait } from '../../timeline/waits';
 import { ask } from '../../ui/dialog';
 import { requireJson, textOf } from '../../ui/fields';
 import { When } from '../../ui/time';
@@ -40,7 +39,6 @@ function Received({ signal: { name, preview, size, sent_at, sent_by } }: { signa
 }
 
 export function askSignal(job: JobDetails): void {
-  const wait = mainWait(job);
   ask({
     title: 'Send a signal',
     body: (
@@ -49,7 +47,7 @@ export function askSignal(job: JobDetails): void {
         {job.status === 'dead' && <p>This job is dead, so its handler gets the signal only once the job is retried.</p>}
         <label>
           Name
-          <input name="name" required autocomplete="off" spellcheck={false} defaultValue={wait?.waits_for === 'signal' ? wait.name : ''} />
+          <input name="name" required autocomplete="off" spellcheck={false} defaultValue={job.wait?.kind === 'signal' ? job.wait.name : ''} />
         </label>
         <label>
           Value (JSON)

@@ -155,6 +155,7 @@ function Marked({ text, match }: { text: string; match: string }) {
 /** The most relevant time for each state. */
 function Moment({ job }: { job: JobSummary }) {
   if (job.status === 'running') return <span>for <Age since={job.started_at ?? job.scheduled_at} /></span>;
+  if (job.waiting === 'suspended') return <span>enqueued <When at={job.created_at} /></span>;
   if (job.waiting === 'blocked') return <span>for <Age since={job.created_at} /></span>;
   if (job.waiting === 'due') return <span>{job.status === 'failed' && 'due '}for <Age since={job.scheduled_at} /></span>;
   return <When at={job.waiting ? job.scheduled_at : (job.completed_at ?? job.created_at)} />;

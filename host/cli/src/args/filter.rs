@@ -1,7 +1,8 @@
 //! The filter flags that `list`, `retry`, `cancel` and `delete` share.
 
 use clap::ValueEnum;
-use jobq_queue::{DigestPrefix, Filter, JobTime, Moment, Search, Status};
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use jobq_queue::{DigestPrefix, Filter, JobTime, Moment, Search, Status, Waiting};
 
 use super::parse;
 use crate::exit::Failure;
@@ -9,8 +10,8 @@ use crate::exit::Failure;
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct FilterArgs {
     /// Select jobs in these states (comma-separated or repeated)
-    #[arg(long, ignore_case = true, value_delimiter = ',', value_parser = parse::status(&Status::ALL))]
-    pub(crate) status: Vec<Status>,
+    #[arg(long, ignore_case = true, value_delimiter = ',', value_parser = State::parser(&Status::ALL))]
+    status: Vec<State>,
     /// Select jobs of this type
     #[arg(long = "type", value_name = "TYPE")]
     pub(crate) job_type: Option<String>,
@@ -51,14 +52,54 @@ enum By {
     Ended,
 }
 
+/// A value of `--status`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum State {
+    Stored(Status),
+    /// The pending jobs that are [suspended](Waiting::Suspended).
+    Suspended,
+}
+
+impl State {
+    /// Returns a parser that accepts `statuses`, and `suspended` if they include `pending`. The clap argument that
+    /// uses it must set `ignore_case`, or clap rejects a state that isn't typed in lower case.
+    pub(crate) fn parser(statuses: &[Status]) -> impl TypedValueParser<Value = Self> + use<> {
+        let mut words: Vec<_> = statuses.iter().map(|status| status.as_str()).collect();
+        if statuses.contains(&Status::Pending) {
+            words.push(Waiting::Suspended.as_str());
+        }
+        PossibleValuesParser::new(words)
+            .map(|word| Status::parse(&word.to_lowercase()).map_or(Self::Suspended, Self::Stored))
+    }
+
+    /// Returns the status that the jobs in this state have.
+    pub(crate) const fn status(self) -> Status {
+        match self {
+            Self::Stored(status) => status,
+            Self::Suspended => Status::Pending,
+        }
+    }
+}
+
 impl FilterArgs {
+    /// Returns the statuses that the selected jobs can have, or none if any will do.
+    pub(crate) fn states(&self) -> Vec<Status> {
+        self.status.iter().map(|state| state.status()).collect()
+    }
+
     /// Builds the filter. `default_by` applies if `--by` isn't given.
     pub(crate) fn filter(&self, default_by: JobTime) -> Result<Filter, Failure> {
         if self.by.is_some() && self.since.is_none() && self.until.is_none() {
             return Err(Failure::usage("`--by` requires `--since` or `--until`"));
         }
+        let only_suspended = self.status.contains(&State::Suspended);
+        if only_suspended && self.status.len() > 1 {
+            let failure = Failure::usage("`--status suspended` can't be combined with other states");
+            return Err(failure.hint("use `pending`, which includes the suspended jobs"));
+        }
         Ok(Filter {
-            states: self.status.clone(),
+            states: self.states(),
+            waiting: only_suspended.then_some(Waiting::Suspended),
             job_type: self.job_type.clone(),
             key: self.key.clone(),
             group: self.group.clone(),

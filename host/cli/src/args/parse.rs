@@ -3,21 +3,12 @@
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
+use clap::builder::{PathBufValueParser, TypedValueParser};
 pub(crate) use jobq_daemon::api::format::parse::{MAX_DELAY, duration, moment, tag, tags};
 use jobq_daemon::config::credentials::{is_connection_string, redact};
-use jobq_queue::{Priority, Status};
+use jobq_queue::Priority;
 
 use crate::exit::Failure;
-
-/// Returns a parser that accepts only `states`, and lists them in completions and errors. The clap argument that uses
-/// this parser must set `ignore_case`, or clap rejects a state that isn't typed in lower case.
-pub(crate) fn status(states: &'static [Status]) -> impl TypedValueParser<Value = Status> {
-    let words = states.iter().map(|status| status.as_str());
-    PossibleValuesParser::new(words).try_map(|word| {
-        Status::parse(&word.to_lowercase()).ok_or_else(|| Failure::usage(format!("`{word}` is not a state")))
-    })
-}
 
 /// Returns a parser for file paths. It rejects a connection string that may hold a password, because the password would
 /// leak into messages or a file name.

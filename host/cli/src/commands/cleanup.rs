@@ -4,12 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use clap::builder::TypedValueParser;
 use jobq_daemon::api::fleet::external::is_external;
 use jobq_daemon::config::Settings;
 use jobq_queue::{OpenMode, Retention, RetentionByType, Status, Store, StoreError, TenantName};
 use jobq_sandbox::plugins::PluginTypes;
 
 use super::many;
+use crate::args::filter::State;
 use crate::args::parse;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
@@ -46,7 +48,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "DURATION", value_parser = parse::duration)]
     older_than: Option<Duration>,
     /// Delete only jobs in this state. Can be repeated
-    #[arg(long, ignore_case = true, value_parser = parse::status(ENDED))]
+    #[arg(long, ignore_case = true, value_parser = State::parser(ENDED).map(State::status))]
     status: Vec<Status>,
     /// Print the number of matching jobs and the first few ids, without deleting anything
     #[arg(long)]

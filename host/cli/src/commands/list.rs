@@ -10,7 +10,7 @@ use jobq_daemon::api::jobs::job;
 use jobq_daemon::api::jobs::waits::Suspension;
 use jobq_daemon::config::Settings;
 use jobq_queue::{
-    Daemon, Filter, Id, Inspector, JobSummary, JobTime, Order, Page, Resolved, Status, Store, Timestamp, Waiting,
+    Daemon, Filter, Id, Inspector, Job, JobSummary, JobTime, Order, Page, Resolved, Status, Store, Timestamp, Waiting,
 };
 
 use crate::args::filter::FilterArgs;
@@ -24,13 +24,16 @@ use crate::print::{output, terminal};
 pub(crate) const HELP: &str = "\
 By default, the newest jobs come first. If you only select finished states, the
 most recently finished jobs come first. A job that a daemon has claimed but not
-started is shown as pending.
+started is shown as pending. A pending job whose handler is waiting for a
+signal, other jobs or the end of a sleep is shown as suspended, and
+`--status pending` includes it.
 
 On a narrow terminal, ids are shortened to a unique prefix, which you can pass
 to other commands.
 
 Examples:
   jobq list --status dead          # jobs that failed permanently
+  jobq list --status suspended     # jobs that wait, for example for a signal
   jobq list --status pending,failed --sort scheduled
   jobq list --type send_email --limit 5
   jobq list --tag customer=42 --since 2h
@@ -79,11 +82,12 @@ enum Sort {
 
 impl Args {
     fn order(&self) -> Result<Order, Failure> {
-        let all = |fits: fn(Status) -> bool| self.which.status.iter().all(|status| fits(*status));
+        let states = self.which.states();
+        let all = |fits: fn(Status) -> bool| states.iter().copied().all(fits);
         let wrong = |sort, states| Err(Failure::usage(format!("`--sort {sort}` lists only {states} jobs")));
         match self.sort {
             Some(Sort::Created) => Ok(Order::Created),
-            None if self.which.status.is_empty() || !all(Status::is_terminal) => Ok(Order::Created),
+            None if states.is_empty() || !all(Status::is_terminal) => Ok(Order::Created),
             None => Ok(Order::Ended),
             Some(Sort::Ended) if all(Status::is_terminal) => Ok(Order::Ended),
             Some(Sort::Ended) => wrong("ended", "completed, dead and cancelled"),
@@ -252,14 +256,13 @@ fn id_prefix(id: &Id, length: usize) -> Option<Id> {
     Id::parse(&id.as_str()[..end]).ok()
 }
 
-/// Returns what each job's handler is waiting for, if anything. The lookup is skipped unless the job
-/// has been claimed before and is now scheduled or blocked, because no other job can have such a wait.
+/// Returns what the handler of each suspended job is waiting for.
 async fn waits(store: &dyn Inspector, jobs: &[JobSummary]) -> anyhow::Result<Vec<Option<Suspension>>> {
     let now = store.now();
     let mut waits = Vec::with_capacity(jobs.len());
     for job in jobs {
-        let may_wait = job.lease > 0 && matches!(job.waiting(now), Some(Waiting::Scheduled | Waiting::Blocked));
-        waits.push(if may_wait { Suspension::read(store, &job.id).await? } else { None });
+        let is_suspended = job.waiting(now) == Some(Waiting::Suspended);
+        waits.push(if is_suspended { Suspension::read(store, &job.id).await? } else { None });
     }
     Ok(waits)
 }
@@ -287,12 +290,12 @@ fn table(
                 let until = wait.until().map_or_else(|| "-".to_owned(), |until| when::relative(until, now));
                 (until, cell(&format!("waits for {}", wait.subject()), 60))
             }
-            None => (when::of_summary(job, now), note(job, running, settings, now)),
+            None => (when::of_job(job, now), note(job, running, settings, now)),
         };
         [
             Cell::new(id),
             Cell::new(cell(&job.job_type, 64)),
-            Cell::new(job.status).fg(terminal::status_colour(job.status)),
+            Cell::new(job.status_name(now)).fg(terminal::status_colour(job.status)),
             Cell::new(when),
             Cell::new(attempts(job, settings)),
             Cell::new(job.priority),
@@ -303,7 +306,7 @@ fn table(
 }
 
 /// Formats the attempts so far and their limit, such as `2/5`. A running attempt is included.
-pub(crate) fn attempts(job: &JobSummary, settings: &Settings) -> String {
+pub(crate) fn attempts(job: &Job, settings: &Settings) -> String {
     let limit = job.max_attempts.unwrap_or(settings.worker.job_types.of(&job.job_type).policy.max_attempts);
     let running = u32::from(job.status == Status::Running);
     format!("{}/{limit}", job.attempts.saturating_add(running))

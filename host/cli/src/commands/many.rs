@@ -13,7 +13,7 @@ use jobq_daemon::config::Settings;
 use jobq_queue::{DropSteps, Filter, Id, JobRef, JobTime, OpenMode, Selected, Status, Store};
 use tokio::task::JoinSet;
 
-use crate::args::filter::FilterArgs;
+use crate::args::filter::{FilterArgs, State};
 use crate::args::parse;
 use crate::context::Context;
 use crate::exit::{Code, Failure, code_of, report};
@@ -43,7 +43,7 @@ pub(crate) struct Selector {
 
 /// Limits `--status` to the states that the command can change.
 pub(crate) fn states(status: clap::Arg, from: &'static [Status]) -> clap::Arg {
-    status.value_parser(parse::status(from))
+    status.value_parser(State::parser(from))
 }
 
 impl Selector {

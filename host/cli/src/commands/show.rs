@@ -5,7 +5,7 @@ use jobq_daemon::api::jobs::job::JobDetails;
 use jobq_daemon::api::jobs::lookup::job_id;
 use jobq_daemon::api::jobs::waits::Suspension;
 use jobq_daemon::config::Settings;
-use jobq_queue::{Id, Job, JobSummary, Relatives, Status, Timestamp};
+use jobq_queue::{Id, Job, Relatives, Status, Timestamp};
 
 use super::list;
 use crate::context::Context;
@@ -79,13 +79,12 @@ fn fields(
     now: Timestamp,
 ) -> String {
     let JobDetails { attempts_log: attempts, wait, parents, children, follow_ups, .. } = details;
-    let summary = JobSummary::from(job);
     let mut lines = Vec::new();
     let mut line = |name: &str, value: &str| lines.push(format!("{name:<13} {value}"));
 
     line("id", &cell(job.id.as_str(), 255));
     line("type", &cell(&job.job_type, 200));
-    line("status", &terminal::paint(job.status.as_str(), job.status));
+    line("status", &terminal::paint(job.status_name(now), job.status));
     if attempts.last().is_some_and(|attempt| attempt.denied) {
         line("denied", "the latest attempt was denied access, so work may be missing; `jobq logs` shows what to grant");
     }
@@ -100,7 +99,7 @@ fn fields(
     {
         line("progress", &bar(*percent, message));
     }
-    line("attempts", &list::attempts(&summary, settings));
+    line("attempts", &list::attempts(job, settings));
     if job.crashes.is_suspect() && !job.status.is_terminal() {
         line("suspect", &format!("it was running during {} crashes of a daemon or worker", job.crashes.0));
     }

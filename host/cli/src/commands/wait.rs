@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::fleet::daemons::Service;
+use jobq_daemon::api::format::cell::first_line;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job;
 use jobq_daemon::api::jobs::lookup::job_id;
@@ -30,6 +31,9 @@ const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How long to wait before noting that the plugin isn't ready, if there is no progress line.
 const LONG_WAIT: Duration = Duration::from_secs(5);
+
+/// The maximum length of a note about a failed attempt, in characters.
+const MAX_NOTE: usize = 300;
 
 /// The maximum number of unfinished jobs to list when the wait ends early.
 const LISTED: usize = 10;
@@ -108,6 +112,7 @@ pub(crate) async fn await_end(
         }
 
         let Some(first) = unfinished.first() else { return printer.finish() };
+        watch.note_failure(first, store.now());
         if first.status == Status::Pending {
             watch.wait = Suspension::read(store, &first.id).await?;
             let running = daemons::running(store).await?;
@@ -217,6 +222,8 @@ struct Watch {
     seen: ChangeCursor,
     /// The last value of `service` that was explained in a note.
     noted: Option<Service>,
+    /// The job and the fencing token of the last failed attempt that was reported in a note.
+    noted_failure: Option<(Id, i64)>,
 }
 
 impl Watch {
@@ -234,6 +241,7 @@ impl Watch {
             wait: None,
             seen: ChangeCursor::default(),
             noted: None,
+            noted_failure: None,
         })
     }
 
@@ -267,7 +275,7 @@ impl Watch {
         self.terminal = None;
         for (index, job) in unfinished.iter().take(LISTED).enumerate() {
             let id = &job.id;
-            let status = job.status;
+            let status = job.status_name(now);
             let message = match reason {
                 StopReason::TimedOut => format!("job {id} is still {status} after {:.1?}", self.started.elapsed()),
                 StopReason::Interrupted => format!("interrupted; job {id} is {status}"),
@@ -336,6 +344,15 @@ impl Watch {
         }
     }
 
+    /// Tells a caller without a terminal, once for each attempt, that the job is waiting for a retry, and why.
+    fn note_failure(&mut self, job: &Job, now: Timestamp) {
+        let attempt = Some((job.id.clone(), job.lease));
+        if self.terminal.is_none() && job.status == Status::Failed && self.noted_failure != attempt {
+            output::print_stderr(format!("note: {}", first_line(&activity(job, None, now), MAX_NOTE)));
+            self.noted_failure = attempt;
+        }
+    }
+
     /// Erases the progress line, so that the jobs in `ended` can be printed. If `unfinished` is empty, the progress
     /// line is removed for good. Otherwise, the next call to `draw` brings it back.
     fn clear_line(&mut self, unfinished: &[Job], ended: &[(Id, Option<Job>)]) {
@@ -366,7 +383,7 @@ fn activity(job: &Job, obstacle: Option<String>, now: Timestamp) -> String {
             format!("attempt {} failed, retrying {due}: {}", job.attempts, job.error.as_deref().unwrap_or(""))
         }
         (Status::Pending, _) => match obstacle {
-            Some(advice) => format!("pending, and {advice}"),
+            Some(advice) => format!("{}, and {advice}", job.status_name(now)),
             None => format!("pending, {due}"),
         },
         (status, _) => status.to_string(),

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use jobq_daemon::api::format::when;
+use jobq_daemon::api::jobs::waits::Suspension;
 use jobq_queue::{AttemptRecord, Job, LogCursor, Outcome, Status, Store, StoreError};
 use jobq_worker::EndedAttempt;
 use tokio::sync::broadcast::{self, error::RecvError};
@@ -41,7 +42,9 @@ async fn print(store: &dyn Store, ended: &EndedAttempt) -> Result<(), StoreError
     let Some(attempt) = page.attempts.iter().find(|attempt| attempt.lease == ended.lease) else { return Ok(()) };
     let Some(job) = store.find(&ended.id).await? else { return Ok(()) };
 
-    print_stderr(headline(&job, attempt));
+    let is_latest = job.lease == attempt.lease;
+    let suspension = if is_latest && job.stopped_at_wait { Suspension::read(store, &job.id).await? } else { None };
+    print_stderr(headline(&job, attempt, suspension));
     print_log(store, ended).await?;
     if let Some(error) = &attempt.error {
         print_stderr(format!("  error: {}", render::indented(error, 4)));
@@ -68,8 +71,11 @@ async fn print_log(store: &dyn Store, ended: &EndedAttempt) -> Result<(), StoreE
     }
 }
 
-fn headline(job: &Job, attempt: &AttemptRecord) -> String {
+fn headline(job: &Job, attempt: &AttemptRecord, suspension: Option<Suspension>) -> String {
     let took = when::took(attempt.duration);
+    if let Some(suspension) = suspension {
+        return format!("{} {}: suspended after {took}; it waits for {}", job.job_type, job.id, suspension.subject());
+    }
     let is_final = job.status == Status::Dead && job.lease == attempt.lease;
     let fate = if is_final { "; the job is dead" } else { "" };
     format!("{} {}: attempt {} {} after {took}{fate}", job.job_type, job.id, attempt.attempt, attempt.outcome.as_str())

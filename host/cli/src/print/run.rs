@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use jobq_daemon::api::format::cell::first_line;
+use jobq_daemon::api::format::enums::KindOfWait;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job::{Attempt, JobDetails};
 use jobq_daemon::api::jobs::step::Step;
-use jobq_daemon::api::jobs::waits::{AwaitedJobs, WaitKind};
-use jobq_queue::{Job, Outcome, Status, Timestamp};
+use jobq_daemon::api::jobs::waits::AwaitedJobs;
+use jobq_queue::{Job, Outcome, Status, Timestamp, WaitKind};
 
 use super::output::{Column, cell, table};
 
@@ -88,10 +89,8 @@ pub(crate) fn steps(details: &JobDetails, now: Timestamp) -> String {
 
 const fn kind(step: &Step) -> &'static str {
     match step.waits_for {
-        None | Some(WaitKind::Backoff) => "step",
-        Some(WaitKind::Sleep) => "sleep",
-        Some(WaitKind::Signal) => "signal",
-        Some(WaitKind::Jobs) => "jobs",
+        None | Some(KindOfWait(WaitKind::Backoff)) => "step",
+        Some(kind) => kind.as_str(),
     }
 }
 
@@ -109,7 +108,7 @@ fn notes(step: &Step, now: Timestamp) -> Vec<String> {
     if step.state == "waiting"
         && let Some(until) = step.until
     {
-        let what = if step.waits_for == Some(WaitKind::Backoff) { "next try" } else { "ends" };
+        let what = if step.waits_for == Some(KindOfWait(WaitKind::Backoff)) { "next try" } else { "ends" };
         notes.push(format!("{what} {}", when::relative(until.0, now)));
     }
     if step.interrupted > 0 {

@@ -180,13 +180,13 @@ impl From<JobSummary> for JobEvent {
             _ => None,
         };
         // Leave out the error of a completed job, because any error that it has is from an earlier attempt.
-        let error = if job.status == Status::Completed { None } else { job.error };
+        let error = if job.status == Status::Completed { None } else { job.error.as_deref() };
         Self {
             id: job.id.as_str().to_owned(),
-            r#type: job.job_type,
+            r#type: job.job_type.clone(),
             status: JobStatus(job.status),
             outcome: outcome.map(AttemptOutcome),
-            error: error.map(|error| first_line(&error, MAX_ERROR)),
+            error: error.map(|error| first_line(error, MAX_ERROR)),
             at: Instant(job.completed_at.unwrap_or(job.scheduled_at)),
         }
     }

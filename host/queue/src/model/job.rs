@@ -1,5 +1,6 @@
 //! A stored job.
 
+use std::ops::Deref;
 use std::time::Duration;
 
 use crate::{CancelledBy, Crashes, Id, JobRef, Priority, Status, Tags, Timestamp, TraceParent};
@@ -19,6 +20,9 @@ pub struct Job {
     pub status: Status,
     /// Whether the job has an unfinished parent to wait for. No attempt starts while the job is blocked.
     pub blocked: bool,
+    /// Whether the job is pending because its latest attempt stopped at a wait, a sleep or a step's backoff. It stays set
+    /// after the wait is over, until the job is claimed.
+    pub stopped_at_wait: bool,
     /// Who or what cancelled the job. `None` if the job isn't cancelled, or if the cause wasn't recorded, as when an
     /// application cancels it with SQL.
     pub cancelled_by: Option<CancelledBy>,
@@ -79,6 +83,29 @@ impl Job {
         self.blocked && self.status.is_waiting()
     }
 
+    /// Returns what the job is waiting for at `now`, or `None` if it is running or finished.
+    pub fn waiting(&self, now: Timestamp) -> Option<Waiting> {
+        if !self.status.is_waiting() {
+            None
+        } else if !self.blocked && self.scheduled_at <= now {
+            Some(Waiting::Due)
+        } else if self.stopped_at_wait {
+            Some(Waiting::Suspended)
+        } else if self.blocked {
+            Some(Waiting::Blocked)
+        } else {
+            Some(Waiting::Scheduled)
+        }
+    }
+
+    /// Returns the word that users see for the job's state at `now`: its status, or `suspended`.
+    pub fn status_name(&self, now: Timestamp) -> &'static str {
+        match self.waiting(now) {
+            Some(waiting @ Waiting::Suspended) => waiting.as_str(),
+            _ => self.status.as_str(),
+        }
+    }
+
     /// Marks a job that is claimed but hasn't started as pending, for display.
     pub fn show_as_pending(&mut self) {
         self.status = Status::Pending;
@@ -87,85 +114,12 @@ impl Job {
     }
 }
 
-/// A job without its result, and with only the beginning of its payload and error.
+/// A job without its result, and with only the beginning of its payload and error. In a list, its payload is empty
+/// without [`previews`](crate::Filter::previews).
 #[derive(Clone, Debug, PartialEq)]
-pub struct JobSummary {
-    /// See [`Job::reference`].
-    pub reference: JobRef,
-    /// The job's public id.
-    pub id: Id,
-    /// The job's type.
-    pub job_type: String,
-    /// The first [`JobSummary::MAX_PAYLOAD`] characters of the payload. In a list, it is empty without
-    /// [`previews`](crate::Filter::previews).
-    pub payload_prefix: String,
-    /// The job's state.
-    pub status: Status,
-    /// Whether the job has an unfinished parent to wait for. No attempt starts while the job is blocked.
-    pub blocked: bool,
-    /// The job's priority. Higher values are claimed first.
-    pub priority: Priority,
-    /// The number of attempts that count towards the job's limit.
-    pub attempts: u32,
-    /// The job's own attempt limit, which overrides its type's.
-    pub max_attempts: Option<u32>,
-    /// The job's own timeout, which overrides its type's.
-    pub timeout: Option<Duration>,
-    /// When the job may run.
-    pub scheduled_at: Timestamp,
-    /// Start of the latest attempt.
-    pub started_at: Option<Timestamp>,
-    /// When the job ended.
-    pub completed_at: Option<Timestamp>,
-    /// The first [`JobSummary::MAX_ERROR`] characters of what went wrong in the latest failed attempt.
-    pub error: Option<String>,
-    /// When the job was enqueued.
-    pub created_at: Timestamp,
-    /// The unique key that the job holds or used to hold.
-    pub key: Option<String>,
-    /// The job's group.
-    pub group: Option<String>,
-    /// Until when the job holds its unique key, even if it completes sooner.
-    pub unique_until: Option<Timestamp>,
-    /// The job's tags.
-    pub tags: Tags,
-    /// The deadline for starting the job's first attempt.
-    pub start_by: Option<Timestamp>,
-    /// The trace that the job continues.
-    pub trace_parent: Option<TraceParent>,
-    /// The job whose handler added it, which may have been deleted since.
-    pub enqueued_by: Option<Id>,
-    /// The fencing token of the latest attempt.
-    pub lease: i64,
-    /// When the lease expires.
-    pub lease_until: Option<Timestamp>,
-    /// The worker of the latest attempt.
-    pub worker: Option<String>,
-    /// Latest progress report of the running attempt: percent and a few words.
-    pub progress: Option<(u8, String)>,
-    /// The number of worker crashes that have interrupted the job.
-    pub crashes: Crashes,
-}
+pub struct JobSummary(Job);
 
 impl JobSummary {
-    /// See [`Job::waits_for_parents`].
-    pub fn waits_for_parents(&self) -> bool {
-        self.blocked && self.status.is_waiting()
-    }
-
-    /// Returns what the job is waiting for at `now`, or `None` if it is running or finished.
-    pub fn waiting(&self, now: Timestamp) -> Option<Waiting> {
-        if !self.status.is_waiting() {
-            None
-        } else if self.blocked {
-            Some(Waiting::Blocked)
-        } else if self.scheduled_at > now {
-            Some(Waiting::Scheduled)
-        } else {
-            Some(Waiting::Due)
-        }
-    }
-
     /// The maximum length of the error in a summary, in characters.
     pub const MAX_ERROR: usize = 300;
 
@@ -173,37 +127,19 @@ impl JobSummary {
     pub const MAX_PAYLOAD: usize = 300;
 }
 
-impl From<&Job> for JobSummary {
-    fn from(job: &Job) -> Self {
-        Self {
-            reference: job.reference,
-            id: job.id.clone(),
-            job_type: job.job_type.clone(),
-            payload_prefix: job.payload.chars().take(Self::MAX_PAYLOAD).collect(),
-            status: job.status,
-            blocked: job.blocked,
-            priority: job.priority,
-            attempts: job.attempts,
-            max_attempts: job.max_attempts,
-            timeout: job.timeout,
-            scheduled_at: job.scheduled_at,
-            started_at: job.started_at,
-            completed_at: job.completed_at,
-            error: job.error.as_ref().map(|error| error.chars().take(Self::MAX_ERROR).collect()),
-            created_at: job.created_at,
-            key: job.key.clone(),
-            group: job.group.clone(),
-            unique_until: job.unique_until,
-            tags: job.tags.clone(),
-            start_by: job.start_by,
-            trace_parent: job.trace_parent.clone(),
-            enqueued_by: job.enqueued_by.clone(),
-            lease: job.lease,
-            lease_until: job.lease_until,
-            worker: job.worker.clone(),
-            progress: job.progress.clone(),
-            crashes: job.crashes,
-        }
+impl From<Job> for JobSummary {
+    fn from(job: Job) -> Self {
+        let payload = job.payload.chars().take(Self::MAX_PAYLOAD).collect();
+        let error = job.error.as_ref().map(|error| error.chars().take(Self::MAX_ERROR).collect());
+        Self(Job { payload, result: None, error, ..job })
+    }
+}
+
+impl Deref for JobSummary {
+    type Target = Job;
+
+    fn deref(&self) -> &Job {
+        &self.0
     }
 }
 
@@ -216,11 +152,13 @@ pub enum Waiting {
     Scheduled,
     /// The job waits for its parents to finish.
     Blocked,
+    /// The job's handler waits for a signal, other jobs, the end of a sleep or the next try of a step.
+    Suspended,
 }
 
 impl Waiting {
     /// All variants.
-    pub const ALL: [Self; 3] = [Self::Due, Self::Scheduled, Self::Blocked];
+    pub const ALL: [Self; 4] = [Self::Due, Self::Scheduled, Self::Blocked, Self::Suspended];
 
     /// Returns the name in lowercase.
     pub const fn as_str(self) -> &'static str {
@@ -228,6 +166,7 @@ impl Waiting {
             Self::Due => "due",
             Self::Scheduled => "scheduled",
             Self::Blocked => "blocked",
+            Self::Suspended => "suspended",
         }
     }
 }

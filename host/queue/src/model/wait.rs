@@ -79,6 +79,9 @@ pub enum WaitKind {
 }
 
 impl WaitKind {
+    /// All variants.
+    pub const ALL: [Self; 4] = [Self::Sleep, Self::Signal, Self::Jobs, Self::Backoff];
+
     /// Returns the word in the column `waits_for`.
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -90,7 +93,7 @@ impl WaitKind {
     }
 
     pub(crate) fn parse(word: &str) -> Option<Self> {
-        [Self::Sleep, Self::Signal, Self::Jobs, Self::Backoff].into_iter().find(|kind| kind.as_str() == word)
+        Self::ALL.into_iter().find(|kind| kind.as_str() == word)
     }
 }
 

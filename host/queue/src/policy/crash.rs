@@ -69,7 +69,7 @@ impl Lost {
     /// Requeues a job that an external worker lost together with others, without counting the attempt.
     ///
     /// Returns `None` if the attempt must count, because even a first lost attempt would make the job dead. That is how
-    /// `max_attempts = 1` and `dead_on = ["lost"]` promise that it never runs twice.
+    /// `max_attempts = 1` and `dead_on = ["lost"]` keep a lost attempt from being repeated.
     pub fn spare(&self, now: Timestamp) -> Option<Verdict> {
         let first_try = Tries { attempt: 1, max_attempts: self.max_attempts, earlier: &[], warm: false };
         if self.rules.of_type.retry.after_failure(Outcome::Lost, first_try, None, 0.0) == Next::Dead {

@@ -10,7 +10,7 @@ use super::limits::{Gate, Usage};
 use crate::{JobRef, Quota, Timestamp};
 
 /// A claim gives up after visiting this many groups that can't start a job. This keeps the search to a fraction of a
-/// millisecond, however many groups are throttled (invariant I8 in ARCHITECTURE.md).
+/// millisecond, however many groups are throttled (invariant I8 in tests/INVARIANTS.md).
 const MAX_VISITED: usize = 64;
 
 /// How long a worker waits before its next claim, if the last one visited [`MAX_VISITED`] groups without finding a job.

@@ -42,7 +42,7 @@ export function Timeline({ job }: { job: JobDetails }) {
       <ol>
         <Line look={UNKNOWN} title="Created" at={job.created_at} />
         {rows.map(line)}
-        {job.waiting && job.waiting !== 'blocked' && !job.wait && (
+        {(job.waiting === 'due' || job.waiting === 'scheduled') && (
           <Line look={SCHEDULED} title={job.status === 'failed' ? 'Next attempt' : 'Due'} at={job.scheduled_at}>
             <p class="muted">
               <When at={job.scheduled_at} />

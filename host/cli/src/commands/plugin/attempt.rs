@@ -284,7 +284,13 @@ impl Attempt {
     /// Formats the outcome, duration, fuel and memory in one line.
     pub(super) fn summary(&self) -> String {
         let memory = |bytes: u64| ByteSize::b(bytes).display().iec().to_string();
-        let outcome = if self.fatal { "failed permanently" } else { self.outcome.as_str() };
+        let outcome = if self.fatal {
+            "failed permanently"
+        } else if self.suspended_by.is_some() {
+            "suspended"
+        } else {
+            self.outcome.as_str()
+        };
         let fuel = match (self.fuel, self.limits.fuel) {
             (Some(fuel), Some(limit)) => {
                 format!(", fuel {} of {}", render::count(fuel), render::count(limit))

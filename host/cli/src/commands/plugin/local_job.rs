@@ -126,7 +126,7 @@ async fn children(store: &dyn Inspector, id: Id) -> Result<BTreeSet<Id>, StoreEr
     let mut ids = BTreeSet::new();
     loop {
         let page = store.summaries(filter.clone()).await?;
-        ids.extend(page.jobs.into_iter().map(|job| job.id));
+        ids.extend(page.jobs.into_iter().map(|job| job.id.clone()));
         filter.after = page.next;
         if filter.after.is_none() {
             return Ok(ids);

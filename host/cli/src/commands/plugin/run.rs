@@ -41,7 +41,7 @@ Each run is a new job, unless you store its steps in a file with `--steps`. The
 next run with that file is the job's next attempt, and skips the completed
 steps. Delete the file to start over.
 
-A handler that waits for a signal or for other jobs is snoozed, unless you
+A handler that waits for a signal or for other jobs is suspended, unless you
 supply the outcome with `--signal`, `--timed-out` or `--awaited`. In a test
 case, use the keys `signals`, `timed_out` and `awaited`.
 

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use jobq_queue::{DependencyState, LogSource, Outcome, Status, Waiting};
+use jobq_queue::{DependencyState, LogSource, Outcome, Status, WaitKind, Waiting};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Serialize, Serializer};
 
@@ -43,9 +43,14 @@ words! {
 }
 
 words! {
-    /// What a pending or failed job is waiting for: a worker (`due`), its time or a signal (`scheduled`), or other jobs
-    /// (`blocked`).
+    /// What a pending or failed job is waiting for: a worker (`due`), its time (`scheduled`), its parents (`blocked`),
+    /// or a wait in its handler (`suspended`).
     WaitingFor(Waiting) = Waiting::ALL
+}
+
+words! {
+    /// What a handler can wait for.
+    KindOfWait(WaitKind) = WaitKind::ALL
 }
 
 words! {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use jobq_queue::{Job, JobSummary, Status, Timestamp, Waiting};
+use jobq_queue::{Job, Status, Timestamp, Waiting};
 
 /// Formats `at` relative to `now`, such as `in 3m` or `2h ago`.
 pub fn relative(at: Timestamp, now: Timestamp) -> String {
@@ -25,13 +25,8 @@ pub fn both(at: Timestamp, now: Timestamp) -> String {
 
 /// Formats the time that matters for the job's state: when it is due, when it started or when it ended.
 pub fn of_job(job: &Job, now: Timestamp) -> String {
-    of_summary(&JobSummary::from(job), now)
-}
-
-/// Like [`of_job`], but for a summary.
-pub fn of_summary(job: &JobSummary, now: Timestamp) -> String {
     match job.waiting(now) {
-        Some(Waiting::Blocked) => "-".to_owned(),
+        Some(Waiting::Blocked | Waiting::Suspended) => "-".to_owned(),
         Some(Waiting::Scheduled) => relative(job.scheduled_at, now),
         Some(Waiting::Due) if now.since(job.scheduled_at) < Duration::from_secs(1) => "due".to_owned(),
         Some(Waiting::Due) => format!("due {}", relative(job.scheduled_at, now)),

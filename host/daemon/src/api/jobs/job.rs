@@ -95,12 +95,12 @@ pub(crate) struct Progress {
 }
 
 impl JobSummary {
-    fn with_whole_error(job: jobq_queue::JobSummary, now: Timestamp) -> Self {
+    fn new(job: &jobq_queue::Job, now: Timestamp) -> Self {
         Self {
             waiting: job.waiting(now).map(WaitingFor),
-            enqueued_by: job.enqueued_by.map(|id| id.to_string()),
+            enqueued_by: job.enqueued_by.as_ref().map(ToString::to_string),
             id: job.id.as_str().to_owned(),
-            r#type: job.job_type,
+            r#type: job.job_type.clone(),
             status: JobStatus(job.status),
             priority: job.priority,
             attempts: job.attempts,
@@ -109,28 +109,28 @@ impl JobSummary {
             scheduled_at: Instant(job.scheduled_at),
             started_at: job.started_at.map(Instant),
             completed_at: job.completed_at.map(Instant),
-            error: job.error,
+            error: job.error.clone(),
             created_at: Instant(job.created_at),
-            unique_key: job.key,
-            group_key: job.group,
+            unique_key: job.key.clone(),
+            group_key: job.group.clone(),
             unique_until: job.unique_until.map(Instant),
             start_by: job.start_by.map(Instant),
-            traceparent: job.trace_parent.map(|trace| trace.to_string()),
+            traceparent: job.trace_parent.as_ref().map(ToString::to_string),
             tags: job.tags.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
             lease: job.lease,
             lease_until: job.lease_until.map(Instant),
-            worker: job.worker,
-            progress: job.progress.map(|(percent, message)| Progress { percent, message }),
+            worker: job.worker.clone(),
+            progress: job.progress.clone().map(|(percent, message)| Progress { percent, message }),
         }
     }
 }
 
 impl ListedJob {
     /// Shortens the error to its first line, and the payload to a preview.
-    pub(crate) fn new(job: jobq_queue::JobSummary, now: Timestamp) -> Self {
+    pub(crate) fn new(job: &jobq_queue::JobSummary, now: Timestamp) -> Self {
         let error = job.error.as_ref().map(|error| first_line(error, MAX_ERROR));
-        let payload_preview = cell(&job.payload_prefix, MAX_PREVIEW);
-        Self { summary: JobSummary { error, ..JobSummary::with_whole_error(job, now) }, payload_preview }
+        let payload_preview = cell(&job.payload, MAX_PREVIEW);
+        Self { summary: JobSummary { error, ..JobSummary::new(job, now) }, payload_preview }
     }
 }
 
@@ -148,12 +148,7 @@ pub struct Job {
 impl Job {
     /// Describes `job` at `now`, the time by the database's clock.
     pub fn new(job: &jobq_queue::Job, now: Timestamp) -> Self {
-        let summary = JobSummary::with_whole_error(jobq_queue::JobSummary::from(job), now);
-        Self {
-            summary: JobSummary { error: job.error.clone(), ..summary },
-            payload: job.payload.clone(),
-            result: job.result.clone(),
-        }
+        Self { summary: JobSummary::new(job, now), payload: job.payload.clone(), result: job.result.clone() }
     }
 }
 

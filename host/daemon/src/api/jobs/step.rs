@@ -6,7 +6,8 @@ use jobq_queue::{Job, Status, StepRecord, Timestamp, Waits};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::waits::{AwaitedJobs, WaitKind, has_timed_out};
+use super::waits::{AwaitedJobs, has_timed_out};
+use crate::api::format::enums::KindOfWait;
 use crate::api::format::instant::Instant;
 
 /// A durable step, sleep or wait. Its outcome is stored, so that a later attempt doesn't repeat the work.
@@ -15,7 +16,7 @@ pub struct Step {
     /// The name that the handler gave the step, unique within the job.
     pub name: String,
     /// What it waits for. For a step that runs the handler's code, `backoff` between two tries, and otherwise `null`.
-    pub waits_for: Option<WaitKind>,
+    pub waits_for: Option<KindOfWait>,
     /// `running` or `waiting` until it ends, and then `finished`, `failed` or `timed_out`. A step whose attempt ended
     /// first is `interrupted`, and a wait that the handler no longer needs is `abandoned`.
     pub state: &'static str,
@@ -68,7 +69,7 @@ impl Step {
         };
         Self {
             state,
-            waits_for: step.wait.map(WaitKind::from),
+            waits_for: step.wait.map(KindOfWait),
             caught: step.is_caught,
             attempt: step.attempt,
             lease: step.lease,

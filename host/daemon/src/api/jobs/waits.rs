@@ -2,14 +2,14 @@
 
 use std::cmp::Reverse;
 
-use jobq_queue::{AwaitedLink, Id, Inspector, SignalRecord, StepRecord, StoreError, Timestamp, Waits};
+use jobq_queue::{AwaitedLink, Id, Inspector, SignalRecord, StepRecord, StoreError, Timestamp, WaitKind, Waits};
 use jobq_sandbox::StepLimits;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::link::JobLink;
 use crate::api::format::cell::{cell, first_line};
-use crate::api::format::enums::JobStatus;
+use crate::api::format::enums::{JobStatus, KindOfWait};
 use crate::api::format::instant::Instant;
 use crate::api::format::when;
 
@@ -20,7 +20,7 @@ const NAMED: usize = 3;
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Wait {
     /// What it is waiting for.
-    pub kind: WaitKind,
+    pub kind: KindOfWait,
     /// The name of the step, which is also the name of an awaited signal.
     pub(crate) name: String,
     /// When the wait began.
@@ -35,34 +35,11 @@ pub struct Wait {
     pub jobs: Vec<JobLink>,
 }
 
-/// What a handler can wait for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-#[schemars(inline)]
-#[expect(missing_docs, reason = "doc comments would turn the schema's enum into a `oneOf`")]
-pub enum WaitKind {
-    Sleep,
-    Signal,
-    Jobs,
-    Backoff,
-}
-
-impl From<jobq_queue::WaitKind> for WaitKind {
-    fn from(kind: jobq_queue::WaitKind) -> Self {
-        match kind {
-            jobq_queue::WaitKind::Sleep => Self::Sleep,
-            jobq_queue::WaitKind::Signal => Self::Signal,
-            jobq_queue::WaitKind::Jobs => Self::Jobs,
-            jobq_queue::WaitKind::Backoff => Self::Backoff,
-        }
-    }
-}
-
 impl Wait {
     fn new(wait: &jobq_queue::Wait, jobs: Option<&jobq_queue::AwaitedJobs>) -> Self {
         let listed = jobs.iter().flat_map(|jobs| &jobs.listed).map(|link| &link.job);
         Self {
-            kind: wait.kind.into(),
+            kind: KindOfWait(wait.kind),
             name: wait.name.clone(),
             since: Instant(wait.since),
             until: wait.deadline.map(Instant),
@@ -75,7 +52,7 @@ impl Wait {
     /// Returns what is awaited: "the signal `approved`", or "2 of 5 jobs in the step `resized`".
     fn subject(&self) -> String {
         let name = cell(&self.name, StepLimits::NAME);
-        match (self.kind, self.unfinished.zip(self.total)) {
+        match (self.kind.0, self.unfinished.zip(self.total)) {
             (WaitKind::Sleep, _) => format!("the end of the sleep `{name}`"),
             (WaitKind::Backoff, _) => format!("the next try of the step `{name}`"),
             (_, None) => format!("the signal `{name}`"),
@@ -85,7 +62,7 @@ impl Wait {
     }
 
     fn describe(&self, now: Timestamp) -> String {
-        match (self.kind, self.until) {
+        match (self.kind.0, self.until) {
             (WaitKind::Jobs, _) => self.subject(),
             (_, None) => format!("{}, without a timeout", self.subject()),
             (WaitKind::Sleep | WaitKind::Backoff, Some(until)) => {
@@ -98,7 +75,7 @@ impl Wait {
 
 /// Returns whether `step` is a wait for a signal that has timed out. `signals` are those of its job.
 pub(super) fn has_timed_out(step: &StepRecord, signals: &[SignalRecord]) -> bool {
-    let is_signal = step.wait == Some(jobq_queue::WaitKind::Signal);
+    let is_signal = step.wait == Some(WaitKind::Signal);
     is_signal && step.is_settled() && signals.iter().all(|signal| signal.name != step.name)
 }
 
@@ -124,8 +101,8 @@ impl Suspension {
     pub(crate) fn of(waits: &Waits) -> Option<Self> {
         let mut current: Vec<_> = waits.current.iter().collect();
         current.sort_by_key(|wait| {
-            let wake_up = if wait.kind == jobq_queue::WaitKind::Sleep { wait.deadline } else { None };
-            (wait.kind != jobq_queue::WaitKind::Backoff, Reverse(wait.since), wake_up)
+            let wake_up = if wait.kind == WaitKind::Sleep { wait.deadline } else { None };
+            (wait.kind != WaitKind::Backoff, Reverse(wait.since), wake_up)
         });
         let mut all = current.into_iter().map(|wait| Wait::new(wait, waits.jobs_of(&wait.name)));
         Some(Self { main: all.next()?, others: all.collect() })
@@ -137,7 +114,7 @@ impl Suspension {
     }
 
     pub(crate) fn includes_sleep(&self) -> bool {
-        self.all().any(|wait| matches!(wait.kind, WaitKind::Sleep | WaitKind::Backoff))
+        self.all().any(|wait| matches!(wait.kind.0, WaitKind::Sleep | WaitKind::Backoff))
     }
 
     /// Returns what is awaited, such as "the signal `approved` or the end of the sleep `deadline`".

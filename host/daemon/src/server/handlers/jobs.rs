@@ -94,7 +94,7 @@ async fn page(view: &View<'_>, filter: Filter) -> Result<Jobs, Problem> {
     let mut searched = 0;
     loop {
         let page = view.summaries(&rest).await?;
-        jobs.extend(page.jobs.into_iter().map(|job| ListedJob::new(job, view.now())));
+        jobs.extend(page.jobs.iter().map(|job| ListedJob::new(job, view.now())));
         searched += page.compared;
         let is_done = page.next.is_none() || jobs.len() >= filter.limit;
         rest = Filter { after: page.next, limit: filter.limit.saturating_sub(jobs.len()), ..rest };

@@ -59,7 +59,7 @@ pub(crate) async fn workers(State(app): State<Arc<App>>) -> Result<Json<Workers>
     loop {
         let page = app.reads.summaries(filter.clone()).await?;
         for job in page.jobs {
-            if let Some(seen) = lease_holder(job, &app) {
+            if let Some(seen) = lease_holder(&job, &app) {
                 record(&mut workers, seen).running += 1;
             }
         }
@@ -72,12 +72,11 @@ pub(crate) async fn workers(State(app): State<Arc<App>>) -> Result<Json<Workers>
 }
 
 /// Returns the external worker that is running `job`, or `None` if a daemon is running it.
-fn lease_holder(job: JobSummary, app: &App) -> Option<ExternalWorker> {
-    let worker = job.worker?;
-    let name = external_name(&worker)?.to_owned();
+fn lease_holder(job: &JobSummary, app: &App) -> Option<ExternalWorker> {
+    let name = external_name(job.worker.as_deref()?)?.to_owned();
     // The worker last claimed or renewed the job one lease duration before the lease expires.
     let seen_at = job.lease_until?.before(app.external.lease()).min(app.reads.now());
-    Some(ExternalWorker { name, types: vec![job.job_type], seen_at })
+    Some(ExternalWorker { name, types: vec![job.job_type.clone()], seen_at })
 }
 
 /// Merges `seen` into the entry of the worker with the same name, and returns that entry.

@@ -170,7 +170,7 @@ suspended, 413 if the code is too large, and 422 `invalid_code` if it doesn't lo
 deployment.";
 
 pub(in crate::server) const PUT_TENANT: &str = "\
-A new tenant needs a `plan`, and the response then has its `token`. A change reaches every daemon within two seconds.
+A new tenant needs a `plan`, and the response then has its `token`. Other daemons normally see a change within a second.
 
 The error is 400 for an unknown plan, and 409 if the name overlaps the operator's job types or the tenant is being \
 erased. A daemon without tokens refuses every request about tenants.";

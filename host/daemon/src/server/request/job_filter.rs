@@ -16,8 +16,8 @@ use crate::server::problem::Problem;
 pub(crate) struct JobFilter {
     /// Only jobs in one of these states. As a query parameter, separate them with commas.
     pub(crate) status: Vec<String>,
-    /// Only pending or failed jobs that are waiting for a worker (`due`), their scheduled time (`scheduled`) or their
-    /// parents (`blocked`).
+    /// Only pending or failed jobs that are waiting for a worker (`due`), their scheduled time (`scheduled`), their
+    /// parents (`blocked`), or a signal, other jobs or a sleep in their handler (`suspended`).
     waiting: Option<String>,
     /// Only jobs of this type.
     pub(crate) r#type: Option<String>,
@@ -124,7 +124,7 @@ fn status(word: &str) -> Result<Status, Problem> {
 
 fn waiting(word: &str) -> Result<Waiting, Problem> {
     let found = Waiting::ALL.into_iter().find(|waiting| waiting.as_str() == word);
-    found.ok_or_else(|| invalid(format!("`waiting` cannot be `{word}`: expected due, scheduled or blocked")))
+    found.ok_or_else(|| invalid(format!("`waiting` cannot be `{word}`: expected due, scheduled, blocked or suspended")))
 }
 
 fn invalid(error: impl ToString) -> Problem {

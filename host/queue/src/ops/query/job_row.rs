@@ -4,6 +4,16 @@ use crate::policy::expiry::Timing;
 use crate::sql::{Result, Row};
 use crate::{Job, Tags, TraceParent};
 
+/// The expression for [`Job::stopped_at_wait`], over a row that is named `job`.
+macro_rules! stopped_at_wait {
+    () => {
+        r#"(job.has_steps AND job.status = 'pending' AND EXISTS (
+               SELECT 1 FROM "jobs__steps" AS step
+               WHERE step.seq = job.seq AND step.lease = job.lease AND step.waits_for IS NOT NULL AND step.finished_at IS NULL))"#
+    };
+}
+pub(super) use stopped_at_wait;
+
 /// Selects the columns that [`read`] needs. `whole` reads them in full. `summary` leaves out the payload and the
 /// result, and shortens the error. `preview` is a summary with the first 300 characters of the payload.
 macro_rules! select_job {
@@ -27,8 +37,10 @@ macro_rules! select_job {
              completed_at, created_at, coalesce(unique_key, next_key) AS unique_key, lease, lease_until, worker, \
              progress_percent, progress_message, group_key, tags, start_by, unique_until, traceparent, crashes, \
              blocked, cancelled_by, enqueued_by, ",
+            super::job_row::stopped_at_wait!(),
+            " AS stopped_at_wait, ",
             $large,
-            r#" FROM "jobs" "#
+            r#" FROM "jobs" AS job "#
         )
     };
 }
@@ -45,6 +57,7 @@ pub(super) fn read(row: &dyn Row) -> Result<Job> {
         payload: row.get("payload")?,
         status: row.get("status")?,
         blocked: row.get("blocked")?,
+        stopped_at_wait: row.get("stopped_at_wait")?,
         cancelled_by: row.get("cancelled_by")?,
         priority: row.get("priority")?,
         attempts: row.get("attempts")?,

@@ -79,7 +79,7 @@ pub(crate) async fn jobs(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter) -
 pub(crate) async fn summaries(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter) -> Result<Page<JobSummary>> {
     let columns = if filter.previews { Columns::Preview } else { Columns::Summary };
     let Page { jobs, next, compared } = page(tx, notes, filter, columns).await?;
-    Ok(Page { jobs: jobs.iter().map(JobSummary::from).collect(), next, compared })
+    Ok(Page { jobs: jobs.into_iter().map(JobSummary::from).collect(), next, compared })
 }
 
 async fn page(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter, columns: Columns) -> Result<Page<Job>> {

@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use super::job_row::stopped_at_wait;
 use crate::ops::indexes::has_type;
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, column, sql};
 use crate::{DigestPrefix, Filter, JobRef, JobTime, Position, Search, Status, Timestamp, Waiting};
@@ -14,7 +15,7 @@ const MAX_CANDIDATES: usize = 10_000;
 ///
 /// `$2` is the unique key, `$3` a lowercase part of the error, and `$4` the tags. `$5` is a prefix of the digest of a
 /// plugin that has run the job. `$6` says which of the job's times must be between `$7` and `$8`. `$9` is the group,
-/// `$10` a prefix of the id, and `$11` the job that enqueued it. `$12` is `blocked`, `scheduled` or `due`.
+/// `$10` a prefix of the id, and `$11` the job that enqueued it. `$12` is the name of a [`Waiting`].
 ///
 /// Error messages are compared ignoring ASCII case only. `COLLATE "C"` makes PostgreSQL's `lower` behave like SQLite's.
 const MATCHING: Sql = sql!(
@@ -32,7 +33,9 @@ const MATCHING: Sql = sql!(
       AND ($9::text IS NULL OR group_key = $9)
       AND ($10::text IS NULL OR substr(id, 1, length($10)) = $10)
       AND ($11::text IS NULL OR enqueued_by = $11)
-      AND ($12::text IS NULL OR $12 = CASE WHEN blocked THEN 'blocked' WHEN scheduled_at > $now THEN 'scheduled' ELSE 'due' END)"#
+      AND ($12::text IS NULL OR $12 = CASE WHEN NOT blocked AND scheduled_at <= $now THEN 'due' WHEN "#,
+    stopped_at_wait!(),
+    "THEN 'suspended' WHEN blocked THEN 'blocked' ELSE 'scheduled' END)"
 );
 
 const IN_PAYLOAD: Sql = sql!(

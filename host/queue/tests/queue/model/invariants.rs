@@ -1,7 +1,7 @@
 //! Checks the invariants from outside: from what was requested, what was replied, and the rows before and after.
 //!
 //! This uses none of the queue's own rules, because all three backends share those and could be wrong together. The
-//! numbers refer to ARCHITECTURE.md.
+//! numbers refer to tests/INVARIANTS.md.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -42,13 +42,14 @@ pub(super) async fn everything(store: &dyn Store, oracle: &Oracle) -> Checked<Ve
         oracle.keys.check_list("key0", &listed.jobs, oracle.jobs())?;
     }
     for filter in filters() {
-        let listed: Vec<_> = store.summaries(filter.clone()).await?.jobs.into_iter().map(|job| job.id).collect();
+        let listed: Vec<_> =
+            store.summaries(filter.clone()).await?.jobs.into_iter().map(|job| job.id.clone()).collect();
         found.push(Box::new((listed, store.matching(filter.clone(), 99).await?, store.select(filter).await?.first)));
     }
     Ok(found)
 }
 
-fn filters() -> [Filter; 9] {
+fn filters() -> [Filter; 10] {
     let few = Filter { limit: 3, ..Filter::default() };
     [
         Filter { order: Order::Scheduled, ..few.clone() },
@@ -58,6 +59,7 @@ fn filters() -> [Filter; 9] {
         Filter { tags: Tags::stored(r#"{"urgent":"yes"}"#), ..few.clone() },
         Filter { waiting: Some(Waiting::Scheduled), ..few.clone() },
         Filter { waiting: Some(Waiting::Blocked), ..few.clone() },
+        Filter { waiting: Some(Waiting::Suspended), ..few.clone() },
         Filter { search: Search::parse("T=YES").ok(), ..few.clone() },
         Filter { error: Some("PARENT".into()), ..few },
     ]

@@ -150,7 +150,7 @@ async fn the_pages_of_a_list_make_up_the_list_in_every_order() {
                     filter.after = Some(next);
                 }
                 assert_eq!(listed, expected, "{filter:?}");
-                assert_eq!(summaries, expected.iter().map(JobSummary::from).collect::<Vec<_>>(), "{filter:?}");
+                assert_eq!(summaries, expected.iter().cloned().map(JobSummary::from).collect::<Vec<_>>(), "{filter:?}");
             }
             let filter = Filter { states, order, limit: 1, ..Filter::default() };
             assert_eq!(queue.store.matching(filter.clone(), 100).await.unwrap(), expected.len(), "{filter:?}");
@@ -170,7 +170,7 @@ async fn a_summary_has_only_the_beginning_of_an_error() {
     queue.store.fail(receipt(&claimed), failure).await.unwrap();
     let summary = queue.store.summaries(Filter::default()).await.unwrap().jobs.remove(0);
     assert_eq!(summary.error, Some("ä".repeat(JobSummary::MAX_ERROR)));
-    assert_eq!(summary.payload_prefix, "");
+    assert_eq!(summary.payload, "");
 }
 
 /// A prefetched job has been claimed, but hasn't started.

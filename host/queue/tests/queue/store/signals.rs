@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use jobq_queue::{
-    Claimed, Delivery, DropSteps, Id, Key, NamedWait, NewJob, Next, OnDuplicate, Recipient, Signal, StepWait,
-    WaitCondition, WaitKind, WaitReply,
+    Claimed, Delivery, DropSteps, Filter, Id, Key, NamedWait, NewJob, Next, OnDuplicate, Recipient, Signal, StepWait,
+    WaitCondition, WaitKind, WaitReply, Waiting,
 };
 
 use super::{DAY, HOUR, Queue, claim, failure, job, job_type, keyed, next_in, policies, receipt};
@@ -45,6 +45,26 @@ pub(crate) async fn suspend(queue: &Queue, job: &Claimed, timeout: Option<Durati
 
 fn done(value: &str) -> WaitReply {
     WaitReply::Done(0, value.into())
+}
+
+#[test]
+async fn a_job_is_listed_as_suspended_until_its_signal_arrives() {
+    let queue = Queue::fresh();
+    let snoozed = queue.running().await;
+    queue.store.snooze(receipt(&snoozed), HOUR).await.unwrap();
+    let job = queue.running().await;
+    suspend(&queue, &job, None).await;
+    let listed_as = async |waiting| {
+        let page = queue.store.summaries(Filter { waiting: Some(waiting), ..Filter::default() }).await.unwrap();
+        assert!(page.jobs.iter().all(|job| job.waiting(queue.store.now()) == Some(waiting)));
+        page.jobs.into_iter().map(|job| job.id.clone()).collect::<Vec<_>>()
+    };
+    assert_eq!(listed_as(Waiting::Suspended).await, std::slice::from_ref(&job.id));
+    assert_eq!(listed_as(Waiting::Scheduled).await, [snoozed.id]);
+
+    send(&queue, &job.id, "go", "1").await;
+    assert_eq!(listed_as(Waiting::Suspended).await, []);
+    assert_eq!(listed_as(Waiting::Due).await, [job.id]);
 }
 
 #[test]

@@ -133,9 +133,10 @@ mod tests {
                 facts.job.crashes.0 = 2;
             }),
             ("isolation", |facts| {
-                let running = Job { worker: Some("web-1".into()), started_at: Some(facts.now), ..facts.job.clone() };
-                facts.latest = vec![(&running).into()];
-                facts.latest[0].crashes.0 = 2;
+                let mut running =
+                    Job { worker: Some("web-1".into()), started_at: Some(facts.now), ..facts.job.clone() };
+                running.crashes.0 = 2;
+                facts.latest = vec![running.into()];
             }),
             ("parents", |facts| {
                 let dependency = DependencyState::Waiting;

@@ -3,7 +3,7 @@
 //! Each check returns `None` if its reason doesn't apply.
 
 use jobq_queue::policy::limits::Gate;
-use jobq_queue::{CancelledBy, DependencyState, Obstacle, Quota, Relative, Status, Timestamp};
+use jobq_queue::{CancelledBy, DependencyState, Obstacle, Quota, Relative, Status, Timestamp, WaitKind};
 
 use super::facts::{Facts, TenantFacts};
 use super::reason::{MAX_ERROR, Reason};
@@ -12,7 +12,6 @@ use crate::api::fleet::pauses;
 use crate::api::format::cell::{cell, first_line};
 use crate::api::format::when;
 use crate::api::jobs::recovery::{argument, recovery};
-use crate::api::jobs::waits::WaitKind;
 
 /// Returns a reason if the job has finished, is running, or has been claimed but not yet started.
 pub(super) fn state(facts: &Facts) -> Option<Reason> {
@@ -93,7 +92,7 @@ pub(super) fn wait(Facts { now, job, wait, steps, .. }: &Facts) -> Option<Reason
     let waiting = wait.as_ref()?;
     let id = cell(job.id.as_str(), 255);
     let waits = format!("it is waiting for {}", waiting.describe(*now));
-    let reason = match (waiting.main.kind, waiting.main.jobs.first()) {
+    let reason = match (waiting.main.kind.0, waiting.main.jobs.first()) {
         (WaitKind::Backoff, _) => {
             let step = steps.iter().find(|step| step.name == waiting.main.name);
             let error = first_line(step.and_then(|step| step.error.as_deref()).unwrap_or_default(), MAX_ERROR);
