@@ -66,11 +66,12 @@ fn files_named(text: &str) -> Vec<String> {
 
 #[test]
 fn the_files_that_the_architecture_names_exist() {
-    let mut files = files_named(&(read("ARCHITECTURE.md") + &read("tests/INVARIANTS.md")));
+    let pages = ["ARCHITECTURE.md", "host/RECIPES.md", "tests/README.md", "tests/INVARIANTS.md"];
+    let mut files = files_named(&pages.map(read).concat());
     files.retain(|name| name.starts_with("host/") || name.starts_with("tests/"));
     assert!(files.len() > 20, "only {files:?}");
     files.retain(|name| !repository().join(name).exists());
-    assert!(files.is_empty(), "ARCHITECTURE.md or tests/INVARIANTS.md names files that don't exist: {files:?}");
+    assert!(files.is_empty(), "one of {pages:?} names files that don't exist: {files:?}");
 }
 
 #[test]
