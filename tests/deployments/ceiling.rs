@@ -294,3 +294,15 @@ fn code_whose_table_exceeds_its_limit_is_refused() {
     let deployment = json!({ "language": "wasm", "source_base64": source, "settings": { "max_table_elements": 5000 } });
     served.try_deploy("acme.a", &deployment).refusal(422, "invalid_code", &["9000", "max_table_elements"]);
 }
+
+#[test]
+fn commands_show_the_limits_of_the_deployment_and_not_of_its_ceiling() {
+    let served = start("timeout = '5m'\nmax_attempts = 25");
+    served.deploy("acme.a", &with(returning("1"), "settings", json!({ "max_attempts": 4, "timeout": "2m" })));
+    let job = served.finish("acme.a", &json!({}));
+
+    let list = served.project.jobq(&["list"]).stdout;
+    assert!(list.contains(" 1/4 "), "{list}");
+    let shown = served.project.jobq(&["show", job["id"].as_str().unwrap()]).stdout;
+    assert!(shown.contains("attempts      1/4\n") && shown.contains("timeout       2m\n"), "{shown}");
+}

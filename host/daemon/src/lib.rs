@@ -14,7 +14,7 @@ mod reload;
 pub mod server;
 
 pub use self::daemon::{Daemon, DaemonOptions, StartError, open_queue, start_plugins};
-pub use self::deployments::{SecretKeyError, SecretKeys};
+pub use self::deployments::{OptionsByType, SecretKeyError, SecretKeys, options_by_type};
 #[cfg(feature = "otlp")]
 pub use self::otlp::OtlpError;
 pub use self::reload::StartupSettings;

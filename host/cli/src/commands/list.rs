@@ -9,6 +9,7 @@ use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job;
 use jobq_daemon::api::jobs::waits::Suspension;
 use jobq_daemon::config::Settings;
+use jobq_daemon::{OptionsByType, options_by_type};
 use jobq_queue::{
     Daemon, Filter, Id, Inspector, Job, JobSummary, JobTime, Order, Page, Resolved, Status, Store, Timestamp, Waiting,
 };
@@ -211,7 +212,8 @@ async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) ->
     let running = daemons::running(store).await?;
     let ids = shown_ids(store, &jobs).await?;
     let waits = waits(store, &jobs).await?;
-    output::print_coloured(&table(&jobs, ids, &waits, &running, settings, store.now()))?;
+    let options = options_by_type(store, &jobs, settings).await?;
+    output::print_coloured(&table(&jobs, ids, &waits, &running, &options, settings, store.now()))?;
 
     if may_have_more && filter.compares_each() {
         print_stderr("there may be more; raise `--limit` to list them");
@@ -272,6 +274,7 @@ fn table(
     ids: Vec<String>,
     waits: &[Option<Suspension>],
     running: &[Daemon],
+    options: &OptionsByType,
     settings: &Settings,
     now: Timestamp,
 ) -> String {
@@ -297,7 +300,7 @@ fn table(
             Cell::new(cell(&job.job_type, 64)),
             Cell::new(job.status_name(now)).fg(terminal::status_colour(job.status)),
             Cell::new(when),
-            Cell::new(attempts(job, settings)),
+            Cell::new(attempts(job, options)),
             Cell::new(job.priority),
             Cell::new(note),
         ]
@@ -305,11 +308,14 @@ fn table(
     output::table(columns, jobs.iter().zip(ids).zip(waits).map(row))
 }
 
-/// Formats the attempts so far and their limit, such as `2/5`. A running attempt is included.
-pub(crate) fn attempts(job: &Job, settings: &Settings) -> String {
-    let limit = job.max_attempts.unwrap_or(settings.worker.job_types.of(&job.job_type).policy.max_attempts);
-    let running = u32::from(job.status == Status::Running);
-    format!("{}/{limit}", job.attempts.saturating_add(running))
+/// Formats the attempts so far and, if it is known, their limit, such as `2/5`. A running attempt is included.
+pub(crate) fn attempts(job: &Job, options: &OptionsByType) -> String {
+    let of_type = options.get(&job.job_type).map(|options| options.policy.max_attempts);
+    let count = job.attempts.saturating_add(u32::from(job.status == Status::Running));
+    match job.max_attempts.or(of_type) {
+        Some(limit) => format!("{count}/{limit}"),
+        None => count.to_string(),
+    }
 }
 
 /// Returns the `NOTE` cell: the job's progress, its error, or why it hasn't started.

@@ -4,7 +4,7 @@ use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job::JobDetails;
 use jobq_daemon::api::jobs::lookup::job_id;
 use jobq_daemon::api::jobs::waits::Suspension;
-use jobq_daemon::config::Settings;
+use jobq_daemon::{OptionsByType, options_by_type};
 use jobq_queue::{Id, Job, Relatives, Status, Timestamp};
 
 use super::list;
@@ -37,8 +37,9 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let id = job_id(&*store, &args.id).await?;
         let (job, details) = JobDetails::read(&*store, &id).await?;
         let suspension = Suspension::read(&*store, &id).await?;
+        let options = options_by_type(&*store, &[&job], &settings).await?;
         output::one_coloured(context.format(), &details, || {
-            render_text(&job, &settings, &details, suspension.as_ref(), store.now())
+            render_text(&job, &options, &details, suspension.as_ref(), store.now())
         })?;
         Ok(Code::Ok)
     })
@@ -46,12 +47,12 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 
 fn render_text(
     job: &Job,
-    settings: &Settings,
+    options: &OptionsByType,
     details: &JobDetails,
     suspension: Option<&Suspension>,
     now: Timestamp,
 ) -> String {
-    let mut sections = vec![fields(job, settings, details, suspension, now)];
+    let mut sections = vec![fields(job, options, details, suspension, now)];
     if !details.attempts_log.is_empty() {
         sections.push(render::attempts(&run::without_suspensions(details)));
     }
@@ -73,7 +74,7 @@ fn render_text(
 /// Formats the job's fields, one per line. Fields that don't apply to the job are left out.
 fn fields(
     job: &Job,
-    settings: &Settings,
+    options: &OptionsByType,
     details: &JobDetails,
     suspension: Option<&Suspension>,
     now: Timestamp,
@@ -99,12 +100,16 @@ fn fields(
     {
         line("progress", &bar(*percent, message));
     }
-    line("attempts", &list::attempts(job, settings));
+    line("attempts", &list::attempts(job, options));
     if job.crashes.is_suspect() && !job.status.is_terminal() {
         line("suspect", &format!("it was running during {} crashes of a daemon or worker", job.crashes.0));
     }
     line("priority", &job.priority.to_string());
-    line("timeout", &timeout(job, settings));
+    if let Some(own) = job.timeout {
+        line("timeout", &format!("{} (set on the job)", jobq_duration::format(own)));
+    } else if let Some(options) = options.get(&job.job_type) {
+        line("timeout", &jobq_duration::format(options.limits.timeout));
+    }
 
     let is_blocked = job.waits_for_parents();
     let scheduled_at = if wait.is_some() || is_blocked { None } else { Some(job.scheduled_at) };
@@ -185,11 +190,4 @@ fn bar(percent: u8, message: &str) -> String {
     let done = usize::from(percent.min(100)) / 5;
     let bar = format!("[{}{}] {percent}% {}", "#".repeat(done), ".".repeat(20 - done), cell(message, 80));
     bar.trim_end().to_owned()
-}
-
-fn timeout(job: &Job, settings: &Settings) -> String {
-    match job.timeout {
-        Some(own) => format!("{} (set on the job)", jobq_duration::format(own)),
-        None => jobq_duration::format(settings.worker.job_types.of(&job.job_type).limits.timeout),
-    }
 }

@@ -10,7 +10,9 @@ mod error;
 mod loader;
 mod secret_keys;
 mod secrets;
+mod type_options;
 
 pub(crate) use self::error::DeployError;
 pub(crate) use self::loader::Loader;
 pub use self::secret_keys::{SecretKeyError, SecretKeys};
+pub use self::type_options::{OptionsByType, options_by_type};

@@ -8,6 +8,7 @@ use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::status::count;
 use jobq_daemon::config::Settings;
+use jobq_daemon::{OptionsByType, options_by_type};
 use jobq_queue::{
     Activities, Activity, Daemon, Filter, JobSummary, Overview, Status, Store, StoreError, Timestamp, TypeOverview,
     TypeStates, summary,
@@ -28,6 +29,7 @@ pub(super) struct Facts {
     recent: BTreeMap<String, Activity>,
     /// Up to `MAX_RUNNING` running jobs, in the order in which they started.
     running: Vec<JobSummary>,
+    options: OptionsByType,
 }
 
 /// The window over which rates are computed.
@@ -36,7 +38,7 @@ const MINUTE: Duration = Duration::from_secs(60);
 const MAX_RUNNING: usize = 200;
 
 impl Facts {
-    pub(super) async fn read(store: &dyn Store) -> Result<Self, StoreError> {
+    pub(super) async fn read(store: &dyn Store, settings: &Settings) -> Result<Self, StoreError> {
         let filter = Filter { states: vec![Status::Running], limit: MAX_RUNNING, ..Filter::default() };
         let mut running = store.summaries(filter).await?.jobs;
         running.retain(|job| job.status == Status::Running);
@@ -48,6 +50,7 @@ impl Facts {
             daemons: daemons::running(store).await?,
             states: store.types().await?,
             recent: last_minute(activities),
+            options: options_by_type(store, &running, settings).await?,
             running,
         })
     }
@@ -67,7 +70,7 @@ impl Facts {
         if !self.running.is_empty() {
             lines.push(String::new());
             let room = height.saturating_sub(lines.len() + 1);
-            lines.extend(self.running(room, settings).lines().map(str::to_owned));
+            lines.extend(self.running(room).lines().map(str::to_owned));
         }
         lines.truncate(height);
         lines
@@ -155,7 +158,7 @@ impl Facts {
         output::table(columns, types.iter().take(limit).map(row))
     }
 
-    fn running(&self, limit: usize, settings: &Settings) -> String {
+    fn running(&self, limit: usize) -> String {
         let columns = [
             Column::Whole("RUNNING JOB"),
             Column::Cut("TYPE"),
@@ -170,7 +173,7 @@ impl Facts {
                 cell(job.id.as_str(), 36),
                 cell(&job.job_type, 64),
                 job.started_at.map_or("-".to_owned(), |at| short(self.now.since(at))),
-                list::attempts(job, settings),
+                list::attempts(job, &self.options),
                 cell(progress.unwrap_or_default().trim_end(), 60),
                 cell(job.worker.as_deref().unwrap_or_default(), 60),
             ]
@@ -213,9 +216,9 @@ mod tests {
             NewJob::new(job_type, Payload::parse("1".to_owned(), 9).unwrap())
         };
         store.enqueue((0..50).map(job).collect()).await.unwrap();
-        let facts = Facts::read(&store).await.unwrap();
         let settings =
             jobq_daemon::config::check("", "jobq.toml", std::path::Path::new(""), &Default::default()).unwrap();
+        let facts = Facts::read(&store, &settings).await.unwrap();
         for height in [1, 3, 10, 24, 200] {
             let lines = facts.lines(&settings, height);
             assert!(lines.len() <= usize::from(height), "{} lines for {height}", lines.len());

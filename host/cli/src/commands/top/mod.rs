@@ -57,13 +57,13 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
 
         // The first read comes before the switch to the alternate screen, so that an error stays visible.
-        let mut facts = Facts::read(&*store).await?;
+        let mut facts = Facts::read(&*store, &settings).await?;
         let screen = Screen::enter();
         let mut keys = keys();
         loop {
             screen.draw(&facts.lines(&settings, terminal::height().unwrap_or(24)));
             tokio::select! {
-                _ = ticks.tick() => facts = Facts::read(&*store).await?,
+                _ = ticks.tick() => facts = Facts::read(&*store, &settings).await?,
                 _ = resized.recv() => {}
                 Some(key) = keys.recv() => {
                     if matches!(key, b'q' | b'Q' | ESCAPE) {
