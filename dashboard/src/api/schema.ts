@@ -1035,6 +1035,8 @@ export interface components {
             /** @description How far the search got before it timed out, as a value of the sort column; otherwise `null`. */
             searched_to: components["schemas"]["Instant"] | null;
         };
+        /** @enum {string} */
+        KindOfWait: "sleep" | "signal" | "jobs" | "backoff";
         /**
          * @description The severity of a log line.
          * @enum {string}
@@ -1690,11 +1692,8 @@ export interface components {
             state: string;
             /** @description When a sleep or a backoff ends, or a wait for a signal times out. */
             until: components["schemas"]["Instant"] | null;
-            /**
-             * @description What it waits for. For a step that runs the handler's code, `backoff` between two tries, and otherwise `null`.
-             * @enum {string|null}
-             */
-            waits_for: "sleep" | "signal" | "jobs" | "backoff" | null;
+            /** @description What it waits for. For a step that runs the handler's code, `backoff` between two tries, and otherwise `null`. */
+            waits_for: components["schemas"]["KindOfWait"] | null;
         };
         /** @description The value that a step has stored. */
         StepValue: {
@@ -1856,11 +1855,8 @@ export interface components {
         Wait: {
             /** @description Up to 100 of the unfinished jobs. */
             jobs: components["schemas"]["JobLink"][];
-            /**
-             * @description What it is waiting for.
-             * @enum {string}
-             */
-            kind: "sleep" | "signal" | "jobs" | "backoff";
+            /** @description What it is waiting for. */
+            kind: components["schemas"]["KindOfWait"];
             /** @description The name of the step, which is also the name of an awaited signal. */
             name: string;
             /** @description When the wait began. */
@@ -2219,6 +2215,7 @@ export type JobSet = components['schemas']['JobSet'];
 export type JobStatus = components['schemas']['JobStatus'];
 export type JobSummary = components['schemas']['JobSummary'];
 export type Jobs = components['schemas']['Jobs'];
+export type KindOfWait = components['schemas']['KindOfWait'];
 export type Level = components['schemas']['Level'];
 export type Limits = components['schemas']['Limits'];
 export type LineSource = components['schemas']['LineSource'];
