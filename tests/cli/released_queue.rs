@@ -46,21 +46,35 @@ fn the_jobs_of_0_2_0_finish_with_a_rebuilt_guest() {
 }
 
 #[test]
-fn a_deployment_of_0_2_0_keeps_its_secret_its_schedule_and_its_waiting_job() {
-    compile_engine();
-    let project = restore("0.2.0", "deployed");
-    let _daemon = project.daemon_with(&[("JOBQ_SECRET_KEY", &"5".repeat(64))]);
-    assert!(run(&project, &["schedule", "list"]).contains("stocktaking"));
+fn the_jobs_of_0_3_0_finish() {
+    finish_jobs(&restore("0.3.0", "jobs"));
+}
 
-    let id = run(&project, &["list", "-q", "--tag", "case=deployed"]);
-    run(&project, &["signal", &id, "paid", "42"]);
+#[test]
+fn a_deployment_of_0_2_0_keeps_its_secret_its_schedule_and_its_waiting_job() {
+    finish_deployed_job(&restore("0.2.0", "deployed"));
+}
+
+#[test]
+fn a_deployment_of_0_3_0_keeps_its_secret_its_schedule_and_its_waiting_job() {
+    finish_deployed_job(&restore("0.3.0", "deployed"));
+}
+
+fn finish_deployed_job(project: &TestProject) {
+    compile_engine();
+    let _daemon = project.daemon_with(&[("JOBQ_SECRET_KEY", &"5".repeat(64))]);
+    assert!(run(project, &["schedule", "list"]).contains("stocktaking"));
+
+    let id = run(project, &["list", "-q", "--tag", "case=deployed"]);
+    run(project, &["signal", &id, "paid", "42"]);
     let job = project.await_status(&id, "completed");
     assert_eq!(job["result"], r#"{"ran":[],"failure":"RangeError: declined","paid":42,"hasSecret":true}"#);
 }
 
 /// Checks the saved jobs that every release has, and runs the unfinished ones.
 fn finish_jobs(project: &TestProject) {
-    // A command that writes migrates the tables. This one adds no job, because a saved job still holds the key.
+    run(project, &["migrate"]);
+    // This adds no job, because a saved job still holds the key.
     let future = project.enqueue("work", "[]", &["--key", "later"]);
     let id = |case: &str| run(project, &["list", "-q", "--tag", &format!("case={case}")]);
     let job = |case: &str| project.show(&id(case));

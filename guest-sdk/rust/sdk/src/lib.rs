@@ -33,7 +33,7 @@
 //! crate-type = ["cdylib"]
 //!
 //! [dependencies]
-//! jobq-guest = "0.2"
+//! jobq-guest = "0.3"
 //! serde = { version = "1", features = ["derive"] }
 //! ```
 //!

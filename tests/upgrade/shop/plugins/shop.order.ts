@@ -1,4 +1,4 @@
-import type { Context } from 'jobq'
+import type { Context } from 'jobq-sdk'
 
 export async function handle(_: unknown, ctx: Context) {
   const ran: string[] = []
