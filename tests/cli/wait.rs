@@ -150,3 +150,14 @@ fn a_job_that_ended_in_time_is_not_reported_as_unfinished() {
     }
     panic!("it never waited for the job");
 }
+
+#[test]
+fn without_a_terminal_a_failed_attempt_is_reported_once() {
+    let project = project();
+    let id = project.enqueue("echo", "1", &["--in", "1h"]);
+    let fail = "UPDATE jobs SET status = 'failed', attempts = 1, error = 'the service is down' WHERE id = ?1";
+    project.sql().execute(fail, [&id]).unwrap();
+    let output = project.jobq(&["wait", &id, "--timeout", "1ms"]);
+    assert_eq!(output.stderr.matches("note: attempt 1 failed").count(), 1, "{output:?}");
+    assert!(output.stderr.contains("the service is down"), "{output:?}");
+}

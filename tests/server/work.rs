@@ -460,3 +460,26 @@ fn a_requested_retry_delay_is_capped_but_a_snooze_is_not() {
     };
     assert_eq!((hours("failed"), hours("pending")), (24, 48));
 }
+
+#[test]
+fn a_claim_has_no_variables_or_secrets_of_its_type() {
+    let grants = "env = { REGION = 'variable-marker' }\nsecrets = { KEY = { file = 'key' } }";
+    let project = TestProject::new(&format!("{SETTINGS}{grants}"));
+    std::fs::write(project.path("key"), "secret-marker").unwrap();
+    let served = Served::start(project);
+    served.add(&json!({}));
+    let claimed = served.claim("60s", 1)[0].to_string();
+    assert!(!claimed.contains("marker"), "{claimed}");
+}
+
+#[test]
+fn a_requested_retry_delay_holds_the_group_if_the_type_says_so() {
+    let served = Served::start(TestProject::new(&format!("{SETTINGS}hold_group_on_retry_after = true")));
+    served.add(&json!({ "group": "busy" }));
+    served.done("fail", &served.lease(), &json!({ "error": "429", "retry_in_ms": 3_600_000 }));
+    served.add(&json!({ "group": "busy" }));
+    let other = served.add(&json!({ "group": "other" }));
+    let claimed = served.claim("60s", 2);
+    assert_eq!(claimed.len(), 1, "{claimed:?}");
+    assert_eq!(claimed[0]["id"], other);
+}
