@@ -296,7 +296,7 @@ fn code_whose_table_exceeds_its_limit_is_refused() {
 }
 
 #[test]
-fn commands_show_the_limits_of_the_deployment_and_not_of_its_ceiling() {
+fn the_limits_that_are_shown_are_those_of_the_deployment_and_not_of_its_ceiling() {
     let served = start("timeout = '5m'\nmax_attempts = 25");
     served.deploy("acme.a", &with(returning("1"), "settings", json!({ "max_attempts": 4, "timeout": "2m" })));
     let job = served.finish("acme.a", &json!({}));
@@ -305,4 +305,10 @@ fn commands_show_the_limits_of_the_deployment_and_not_of_its_ceiling() {
     assert!(list.contains(" 1/4 "), "{list}");
     let shown = served.project.jobq(&["show", job["id"].as_str().unwrap()]).stdout;
     assert!(shown.contains("attempts      1/4\n") && shown.contains("timeout       2m\n"), "{shown}");
+    let limits = eventually("the type's own report", || {
+        let listed = served.read("acme", "/v1/plugins");
+        let plugin = listed["plugins"].as_array()?.iter().find(|plugin| plugin["type"] == "acme.a")?;
+        Some(plugin["limits"].clone())
+    });
+    assert_eq!((&limits["max_attempts"], &limits["timeout_ms"]), (&json!(4), &json!(120_000)));
 }

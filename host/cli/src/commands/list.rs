@@ -212,7 +212,7 @@ async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) ->
     let running = daemons::running(store).await?;
     let ids = shown_ids(store, &jobs).await?;
     let waits = waits(store, &jobs).await?;
-    let options = options_by_type(store, &jobs, settings).await?;
+    let options = options_by_type(store, jobs.iter().map(|job| &*job.job_type).collect(), settings).await?;
     output::print_coloured(&table(&jobs, ids, &waits, &running, &options, settings, store.now()))?;
 
     if may_have_more && filter.compares_each() {

@@ -37,7 +37,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let id = job_id(&*store, &args.id).await?;
         let (job, details) = JobDetails::read(&*store, &id).await?;
         let suspension = Suspension::read(&*store, &id).await?;
-        let options = options_by_type(&*store, &[&job], &settings).await?;
+        let options = options_by_type(&*store, [&*job.job_type].into(), &settings).await?;
         output::one_coloured(context.format(), &details, || {
             render_text(&job, &options, &details, suspension.as_ref(), store.now())
         })?;

@@ -1,10 +1,9 @@
-//! Finds the options that a type's jobs run with, for commands that show them.
+//! Finds the options that a type's jobs run with, in order to show them.
 
-use std::collections::BTreeMap;
-use std::ops::Deref;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use jobq_queue::{Job, JobType, Store, StoreError};
+use jobq_queue::{JobType, Store, StoreError};
 use jobq_worker::JobTypeOptions;
 
 use super::loader::Resolved;
@@ -13,26 +12,29 @@ use crate::config::Settings;
 /// The options of job types, by name.
 pub type OptionsByType = BTreeMap<String, Arc<JobTypeOptions>>;
 
-/// Returns the options of the types of `jobs`: those of a type's newest deployment, or else those in `settings`.
-/// A deployed type that can't run under `settings`, such as that of a suspended tenant, is left out.
+/// Returns the options of each type in `names`: those of its newest deployment, or else those in `settings`. A deployed
+/// type that can't run under `settings`, such as that of a suspended tenant, is left out.
 ///
 /// # Errors
 ///
 /// Fails if the store fails.
 pub async fn options_by_type(
     store: &dyn Store,
-    jobs: &[impl Deref<Target = Job>],
+    names: BTreeSet<&str>,
     settings: &Settings,
 ) -> Result<OptionsByType, StoreError> {
-    let options = |job: &Job| (job.job_type.clone(), settings.worker.job_types.of(&job.job_type).clone());
-    let mut found: OptionsByType = jobs.iter().map(Deref::deref).map(options).collect();
-    let deployable = found.keys().filter(|name| !settings.names(name));
-    for job_type in deployable.flat_map(|name| JobType::parse(name)).collect::<Vec<_>>() {
-        let Some(newest) = store.deployments(job_type.clone()).await?.into_iter().next() else { continue };
-        match Resolved::of(&job_type, &newest.spec, settings) {
-            Ok(resolved) => found.insert(job_type.to_string(), Arc::new(resolved.options)),
-            Err(_) => found.remove(job_type.as_str()),
-        };
+    let mut found = OptionsByType::new();
+    for name in names {
+        if let Ok(job_type) = JobType::parse(name)
+            && !settings.names(name)
+            && let Some(newest) = store.deployments(job_type.clone()).await?.first()
+        {
+            if let Ok(resolved) = Resolved::of(&job_type, &newest.spec, settings) {
+                found.insert(name.to_owned(), Arc::new(resolved.options));
+            }
+        } else {
+            found.insert(name.to_owned(), settings.worker.job_types.of(name).clone());
+        }
     }
     Ok(found)
 }

@@ -50,7 +50,7 @@ impl Facts {
             daemons: daemons::running(store).await?,
             states: store.types().await?,
             recent: last_minute(activities),
-            options: options_by_type(store, &running, settings).await?,
+            options: options_by_type(store, running.iter().map(|job| &*job.job_type).collect(), settings).await?,
             running,
         })
     }

@@ -6,12 +6,14 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use jobq_queue::VersionRecord;
+use jobq_worker::JobTypeOptions;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::api::fleet::plugins::{PluginFacts, PluginObject};
 use crate::api::format::instant::{Instant, millis};
 use crate::config::Settings;
+use crate::deployments::options_by_type;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
@@ -85,18 +87,19 @@ pub(crate) async fn plugins(State(app): State<Arc<App>>, client: Client) -> Resu
     let facts = PluginFacts::read(&*app.reads).await?;
     let records = app.reads.versions().await?;
     let settings = app.settings();
-    let plugin = |object: PluginObject| Plugin {
-        grants: grants(&object.r#type, &settings),
-        limits: limits(&object.r#type, &settings),
-        versions: versions(&object.r#type, &records),
-        object,
+    let mut visible = PluginObject::all(&facts);
+    visible.retain(|object| client.covers(&object.r#type));
+    let options = options_by_type(&*app.reads, visible.iter().map(|it| &*it.r#type).collect(), &settings).await?;
+    let plugin = |object: PluginObject| {
+        let name = &object.r#type;
+        let options = options.get(name).unwrap_or(settings.worker.job_types.of(name));
+        let grants = grants(name, options, &settings);
+        Plugin { grants, limits: limits(options), versions: versions(name, &records), object }
     };
-    let visible = PluginObject::all(&facts).into_iter().filter(|object| client.covers(&object.r#type));
-    Ok(Json(Plugins { plugins: visible.map(plugin).collect() }))
+    Ok(Json(Plugins { plugins: visible.into_iter().map(plugin).collect() }))
 }
 
-fn grants(job_type: &str, settings: &Settings) -> Grants {
-    let options = settings.worker.job_types.of(job_type);
+fn grants(job_type: &str, options: &JobTypeOptions, settings: &Settings) -> Grants {
     let grants = &options.grants;
     let access = |write| if write { "" } else { " (read-only)" };
     Grants {
@@ -110,8 +113,7 @@ fn grants(job_type: &str, settings: &Settings) -> Grants {
     }
 }
 
-fn limits(job_type: &str, settings: &Settings) -> Limits {
-    let options = settings.worker.job_types.of(job_type);
+fn limits(options: &JobTypeOptions) -> Limits {
     Limits {
         timeout_ms: millis(options.limits.timeout),
         fuel: options.limits.fuel,
