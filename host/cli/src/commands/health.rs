@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context as _;
+use anyhow::anyhow;
 use http_body_util::{BodyExt, Empty, Limited};
 use hyper::StatusCode;
 use hyper::body::Bytes;
@@ -47,12 +47,11 @@ pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
     };
 
     let response = context.block_on(async {
-        match tokio::time::timeout(TIMEOUT, probe(address, server.tls.is_some())).await {
-            Ok(response) => response,
-            Err(_) => anyhow::bail!("timed out after {} s", TIMEOUT.as_secs()),
-        }
+        let response = tokio::time::timeout(TIMEOUT, probe(address, server.tls.is_some())).await;
+        response.map_err(|_| anyhow!("timed out after {} s", TIMEOUT.as_secs()))?
     });
-    let (status, text) = response.with_context(|| format!("no response from a daemon at {address}"))?;
+    let (status, text) =
+        response.map_err(|error| anyhow!("no response from a daemon at {address}: {}", error.root_cause()))?;
 
     let reason = match status {
         StatusCode::OK => {

@@ -222,8 +222,8 @@ struct Watch {
     seen: ChangeCursor,
     /// The last value of `service` that was explained in a note.
     noted: Option<Service>,
-    /// The job and the fencing token of the last failed attempt that was reported in a note.
-    noted_failure: Option<(Id, i64)>,
+    /// The fencing token of the last failed attempt that was reported in a note.
+    noted_failure: Option<i64>,
 }
 
 impl Watch {
@@ -344,12 +344,12 @@ impl Watch {
         }
     }
 
-    /// Tells a caller without a terminal, once for each attempt, that the job is waiting for a retry, and why.
+    /// Tells a caller without a terminal, once for each attempt, why its only job is waiting for a retry.
     fn note_failure(&mut self, job: &Job, now: Timestamp) {
-        let attempt = Some((job.id.clone(), job.lease));
-        if self.terminal.is_none() && job.status == Status::Failed && self.noted_failure != attempt {
+        let is_new_failure = job.status == Status::Failed && self.noted_failure != Some(job.lease);
+        if is_new_failure && self.count == 1 && self.terminal.is_none() {
             output::print_stderr(format!("note: {}", first_line(&activity(job, None, now), MAX_NOTE)));
-            self.noted_failure = attempt;
+            self.noted_failure = Some(job.lease);
         }
     }
 
