@@ -136,7 +136,7 @@ impl<G: Clone> Leases<G> {
     }
 }
 
-fn key(lease: &Lease) -> (JobRef, i64) {
+pub(crate) fn key(lease: &Lease) -> (JobRef, i64) {
     (lease.job, lease.token)
 }
 

@@ -10,8 +10,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use jobq_queue::{
-    AttemptFailure, Claimed, Digest, Id, JobRef, JobType, Lease, Next, NextTry, Outcome, Pruned, Receipt, Rescued,
-    Status, StepFail, Timestamp, snooze_delay,
+    AttemptFailure, Claimed, Digest, Id, JobRef, JobType, Next, NextTry, Outcome, Pruned, Receipt, Rescued, Status,
+    StepFail, Timestamp, snooze_delay,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, broadcast};
@@ -20,6 +20,7 @@ use tracing::field::{DisplayValue, display};
 
 use super::headline::one_line;
 use crate::attempt::end::AttemptEnd;
+use crate::machine::leases::key;
 use crate::machine::log_limit::{Admission, LogLimit, WINDOW};
 
 /// The maximum number of running attempts named in a line.
@@ -355,10 +356,6 @@ pub(crate) async fn report_waiting(events: Arc<JobEvents>) {
         tracing::info!("shutdown is waiting for {running}");
         tokio::time::sleep(REPORT_INTERVAL).await;
     }
-}
-
-fn key(lease: &Lease) -> (JobRef, i64) {
-    (lease.job, lease.token)
 }
 
 /// The first characters of a digest, as `jobq plugin list` shows it.
