@@ -497,7 +497,7 @@ attacks! {
         "",
     ));
     passive_elements: is_refused("passive table elements", &program(&format!("(elem func {})", "0 ".repeat(100_001)), ""));
-    long_export_names: is_refused("and more", &wat::parse_str(format!(
+    long_export_names: is_refused("and 17 more", &wat::parse_str(format!(
         "(component (type (list u8)) {})",
         (0..20).map(|n| format!(r#"(export "{}{n}" (type 0))"#, "a".repeat(5_000))).collect::<String>()
     )).unwrap());

@@ -52,7 +52,7 @@ fn a_sleep_suspends_the_job_until_its_time() {
     assert_eq!(wait_for(&served, &lease, &nap), over(None, &[]));
     assert_eq!(wait_for(&served, &lease, &night), suspended());
     served.report("complete", &lease, &json!({})).problem(409, "lease_lost");
-    assert_eq!((served.outcomes(&id), &served.job(&id)["waiting"]), (vec![json!("snoozed")], &json!("scheduled")));
+    assert_eq!((served.outcomes(&id), &served.job(&id)["waiting"]), (vec![json!("snoozed")], &json!("suspended")));
 }
 
 #[test]
