@@ -332,13 +332,11 @@ class TestHttp:
 # Modules on npm that can't run, and what the error must contain: the cause, and some of the missing imports.
 REFUSED = {
     "threads": ("@node-rs/argon2-wasm32-wasi", "2.2.1", "argon2.wasm32-wasi.wasm", ["threads", "thread-spawn"]),
-    "node-api": (
-        "@node-rs/crc32-wasm32-wasi", "1.10.6", "crc32.wasm32-wasi.wasm", ["Node-API", "napi_is_typedarray", "napi_get_typedarray_info"]
-    ),
+    "node-api": ("@node-rs/crc32-wasm32-wasi", "1.10.6", "crc32.wasm32-wasi.wasm", ["Node-API", "napi_call_function"]),
     "emscripten": ("sql.js", "1.17.0", "dist/sql-wasm.wasm", ["Emscripten"]),
-    "wasm-bindgen": ("@resvg/resvg-wasm", "2.6.2", "index_bg.wasm", ["wasm-bindgen", "__wbindgen_memory", "__wbindgen_throw"]),
-    "go-js": ("esbuild-wasm", "0.28.2", "esbuild.wasm", ["JavaScript", "runtime.scheduleTimeoutEvent", "runtime.clearTimeoutEvent"]),
-    "ruby-js": ("@ruby/3.4-wasm-wasi", "2.10.1", "dist/ruby.wasm", ["JavaScript", "rb-js-abi-host", "canonical_abi"]),
+    "wasm-bindgen": ("@resvg/resvg-wasm", "2.6.2", "index_bg.wasm", ["wasm-bindgen", "__wbg_buffer"]),
+    "go-js": ("esbuild-wasm", "0.28.2", "esbuild.wasm", ["JavaScript", "runtime.clearTimeoutEvent"]),
+    "ruby-js": ("@ruby/3.4-wasm-wasi", "2.10.1", "dist/ruby.wasm", ["WASI program", "rb-js-abi-host", "canonical_abi"]),
     "legacy-exceptions": ("pandoc-wasm", "1.1.0", "src/pandoc.wasm", ["legacy", "exception"]),
 }
 
@@ -352,4 +350,5 @@ def test_a_refusal_names_the_cause(jobq, tmp_path, name, version, file, mentions
     assert done.returncode != 0, error
     for text in mentions:
         assert text in error
+    assert len(done.stderr) < 800, error
     assert ("Emscripten" in error) == ("Emscripten" in mentions), error
