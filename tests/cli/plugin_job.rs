@@ -98,7 +98,8 @@ fn a_sleep_in_progress_can_be_skipped() {
     daemon.stop();
 
     let waiting = rerun(&project, &id, &[]);
-    assert!(waiting.code == 75 && waiting.stderr.contains("snoozed after"), "{waiting:?}");
+    assert!(waiting.code == 75 && waiting.stderr.contains("suspended after"), "{waiting:?}");
+    assert!(waiting.stderr.contains("; it would sleep for "), "{waiting:?}");
     let skipped = rerun(&project, &id, &["--skip-sleeps"]);
     assert_eq!((skipped.code, skipped.stdout.as_str()), (0, "[\"awake\"]\n"), "{skipped:?}");
     assert!(skipped.stderr.contains("of sleep `grace`"), "{skipped:?}");

@@ -8,7 +8,8 @@ use bytesize::ByteSize;
 use jobq_queue::{AttemptFailure, Due, JobType, NewJob, Next, Outcome, Timestamp, Tries, snooze_delay};
 use jobq_sandbox::plugins::Version;
 use jobq_sandbox::{
-    AttemptHandle, AttemptReport, Call, Grants, GuestOutcome, Limits, Line, Reuse, Sandbox, Services, Source, WaitFor,
+    AttemptHandle, AttemptReport, Call, Grants, GuestOutcome, Limits, Line, Reuse, Sandbox, Services, Source, Wait,
+    WaitFor,
 };
 use jobq_worker::{AttemptEnd, JobTypeOptions, JobTypes, decide};
 use serde::Serialize;
@@ -69,9 +70,9 @@ pub(super) struct Attempt {
     end: AttemptEnd,
     #[serde(skip)]
     limits: Limits,
-    /// The name and the condition of the wait that suspended the job, if there was one.
+    /// The wait that suspended the job, if there was one.
     #[serde(skip)]
-    suspended_by: Option<(String, WaitFor)>,
+    suspended_by: Option<Wait>,
 }
 
 #[derive(Debug, Serialize)]
@@ -235,11 +236,12 @@ impl Setup<'_> {
     }
 }
 
-/// Says what the job would wait for, and which flag ends the wait.
-fn describe_wait(name: &str, condition: &WaitFor) -> String {
+/// Says what the job would wait for, and which flag supplies it. `delay` is the time until it would run again.
+fn describe_wait(wait: &Wait, delay: Duration) -> String {
+    let name = cell(&wait.name, SHOWN);
     let signal = format!("the signal `{name}`: `--signal {name}=JSON` sends it");
-    match condition {
-        WaitFor::Sleep(_) | WaitFor::Backoff => format!("it would sleep in `{name}`"),
+    match &wait.condition {
+        WaitFor::Sleep(_) | WaitFor::Backoff => format!("it would sleep for {}", jobq_duration::format(delay)),
         WaitFor::Signal { timeout: None } => format!("it would wait for {signal}"),
         WaitFor::Signal { timeout: Some(timeout) } => {
             let timeout = jobq_duration::format(*timeout);
@@ -318,7 +320,7 @@ impl Attempt {
         match &self.end {
             AttemptEnd::Complete(_) | AttemptEnd::Requeue => None,
             AttemptEnd::Snooze(after) => Some(match &self.suspended_by {
-                Some((name, condition)) => describe_wait(&cell(name, SHOWN), condition),
+                Some(wait) => describe_wait(wait, *after),
                 None => format!("the daemon would run it again in {}", delay(snooze_delay(*after))),
             }),
             AttemptEnd::Fail(failure) => Some(match failure.next {

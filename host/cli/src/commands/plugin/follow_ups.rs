@@ -45,8 +45,8 @@ pub(super) struct Collector {
     max_attempts: Option<u32>,
     /// The simulated crash, once it has happened.
     crashed: Mutex<Option<Crash>>,
-    /// The name and the condition of the wait that suspended the job, if there was one.
-    suspended_by: Mutex<Option<(String, WaitFor)>>,
+    /// The wait that suspended the job, if there was one.
+    suspended_by: Mutex<Option<Wait>>,
     uncommitted: Mutex<Uncommitted>,
     committed: Mutex<Vec<NewJob>>,
 }
@@ -78,8 +78,8 @@ impl Collector {
         }
     }
 
-    /// Returns the name and the condition of the wait that suspended the job, if there was one.
-    pub(super) fn suspended_by(&self) -> Option<(String, WaitFor)> {
+    /// Returns the wait that suspended the job, if there was one.
+    pub(super) fn suspended_by(&self) -> Option<Wait> {
         self.suspended_by.lock().clone()
     }
 
@@ -241,7 +241,7 @@ impl Steps for Collector {
 
         let needs_flag = waits.iter().find(|wait| !matches!(wait.condition, WaitFor::Sleep(_) | WaitFor::Backoff));
         if mode == WaitMode::Suspend {
-            *self.suspended_by.lock() = needs_flag.map(|wait| (wait.name.clone(), wait.condition.clone()));
+            *self.suspended_by.lock() = needs_flag.or(waits.first()).cloned();
         }
         Ok(Waited::Suspend(snooze(waits, sleep, mode)))
     }
