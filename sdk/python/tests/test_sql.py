@@ -216,7 +216,7 @@ class SqliteTest(DaemonTest):
     def test_a_missing_table_is_explained(self) -> None:
         for name in self.libraries:
             with self.subTest(name), connect(name, self.database, table="missing") as db:
-                with self.assertRaisesRegex(QueueNotFound, "jobq enqueue --bulk"):
+                with self.assertRaisesRegex(QueueNotFound, "jobq migrate"):
                     db.enqueue()
 
     def test_dependencies_and_lasting_keys_hold_when_the_jobs_run(self) -> None:
