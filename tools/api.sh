@@ -6,6 +6,7 @@ set -euo pipefail
 jobq=$(realpath "$1")
 plugins=$(realpath "$(dirname "$0")/../plugins")
 
+source "$(dirname "$0")/daemon.sh"
 source "$(dirname "$0")/venv.sh"
 need_venv schemathesis schemathesis==4.32.5
 
@@ -16,10 +17,8 @@ mkdir "$scratch/plugins"
 cp "$plugins/flaky.wasm" "$scratch/plugins/"
 cd "$scratch"
 printf '[jobs.invoice]\nhandler = "external"\n' >jobq.toml
-JOBQ_SERVER__LISTEN=127.0.0.1:0 "$jobq" run 2>log &
-daemon=$!
+start_daemon "$jobq"
 "$jobq" enqueue flaky '{}' --wait=60s >/dev/null
-url=$(grep -o 'http://127[^ ]*' log | head -1)
 
 # The event stream never ends, and a paused daemon's readiness check returns 503, which counts as a server error.
 "$tools/bin/schemathesis" run "$url/openapi.json" --exclude-path /v1/events --exclude-path '/v1/daemons/{worker}/pause' --no-color --continue-on-failure \

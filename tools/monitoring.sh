@@ -4,6 +4,7 @@
 set -euo pipefail
 jobq=$(realpath "$1")
 cd "$(dirname "$0")/.."
+source tools/daemon.sh
 
 tools=${JOBQ_CI_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/jobq-ci}/prometheus
 if ! command -v promtool >/dev/null && [ ! -x "$tools/usr/bin/promtool" ]; then
@@ -34,8 +35,6 @@ promtool check rules "$scratch/queries.yml"
 mkdir "$scratch/plugins"
 cp plugins/process_csv.wasm "$scratch/plugins/"
 cd "$scratch"
-JOBQ_SERVER__LISTEN=127.0.0.1:0 "$jobq" run >out 2>&1 &
-daemon=$!
+start_daemon "$jobq"
 "$jobq" enqueue process_csv '{}' --wait=60s >/dev/null || true
-url=$(grep -o 'http://127[^ ]*' out | head -1)
 python3 -c 'import sys, urllib.request as request; print(request.urlopen(sys.argv[1]).read().decode())' "$url/metrics" | promtool check metrics
