@@ -154,10 +154,10 @@ class Checker:
     def may_have_begun_in_time(self, effect: Effect) -> bool:
         """Whether the outer step's own I/O may have ended that step while the daemon was recording this one's begin.
 
-        The Node worker then runs the inner step, which would otherwise count as interrupted. The worker begins one step
-        at a time.
+        A worker then runs the inner step, which would otherwise count as interrupted. It begins one step at a time. In
+        the sandbox, nothing else runs during a begin.
         """
-        if self.run.target != "node-worker" or not effect.scope:
+        if not self.run.target.endswith("-worker") or not effect.scope:
             return False
         siblings = [each for each in self.run.effects if each.scope == effect.scope and each.start == effect.start]
         return sum(each.is_late for each in siblings) == 1
