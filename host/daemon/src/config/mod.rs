@@ -1,7 +1,7 @@
 //! Loads and validates `jobq.toml` and the `JOBQ_*` environment variables.
 //!
-//! Start with [`load`], which returns [`Settings`], or a [`ConfigError`] that lists every problem. [`Location`] finds
-//! the file, and [`Environment`] overrides its values.
+//! Start with [`load_valid_parts`], which returns the [`Settings`] and every [`Problem`]. [`Location`] finds the file,
+//! and [`Environment`] overrides its values.
 //!
 //! To add a key, declare it under `keys/` and document it in `jobq.toml`. The declaration drives both parsing and the
 //! JSON Schema.
@@ -47,19 +47,8 @@ pub use self::source::user_dirs::UserDirs;
 pub use self::source::written::Written;
 pub(crate) use self::within_ceiling::{Excess, ceiling_of_tenant, defaults_under, lower_to_ceiling, resolve_self};
 
-/// Loads and validates the settings. Environment variables override the file, which overrides the defaults.
-///
-/// # Errors
-///
-/// Fails if the file can't be read, or if the file or a variable is invalid.
-pub fn load(location: &Location, environment: &Environment) -> Result<Settings, ConfigError> {
-    match load_valid_parts(location, environment)? {
-        (settings, problems) if problems.is_empty() => Ok(settings),
-        (_, problems) => Err(ConfigError::new(problems)),
-    }
-}
-
-/// Like [`load`], but replaces each invalid setting with its default, and also returns the problems.
+/// Loads and validates the settings. Environment variables override the file, which overrides the defaults. Each
+/// invalid setting is replaced with its default, and returned as a problem.
 ///
 /// # Errors
 ///

@@ -3,10 +3,12 @@
 use std::fs;
 use std::path::PathBuf;
 
-use jobq_daemon::config::{Database, Environment, Location, load};
+use jobq_daemon::config::{Database, Environment, Location, load_valid_parts};
 
 fn load_named(path: PathBuf) -> Result<jobq_daemon::config::Settings, jobq_daemon::config::ConfigError> {
-    load(&Location::choose(Some(path), None), &Environment::default())
+    let (settings, problems) = load_valid_parts(&Location::choose(Some(path), None), &Environment::default())?;
+    assert!(problems.is_empty(), "{problems:?}");
+    Ok(settings)
 }
 
 #[test]
