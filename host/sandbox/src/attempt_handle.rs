@@ -44,6 +44,7 @@ impl Line {
 #[derive(Debug, Default)]
 pub struct AttemptHandle {
     output: Mutex<PendingOutput>,
+    storing: tokio::sync::Mutex<()>,
     /// The time at which the guest will be stopped. It is set when the job is cancelled.
     cancelled: OnceLock<Instant>,
     stop: CancellationToken,
@@ -96,6 +97,11 @@ struct PendingOutput {
 }
 
 impl AttemptHandle {
+    /// Waits until no other task is storing output. Hold the guard from taking output until it is stored or put back.
+    pub async fn lock_storing(&self) -> tokio::sync::MutexGuard<'_, ()> {
+        self.storing.lock().await
+    }
+
     /// Takes the lines written since the last call.
     pub fn take_lines(&self) -> Vec<Line> {
         std::mem::take(&mut self.output().lines)

@@ -39,5 +39,5 @@ mod versions;
 mod waits;
 
 pub use self::rescue::LostAttempts;
-pub use self::store::MemoryStore;
+pub use self::store::{MemoryStore, SlowProgress};
 pub use self::table::Table;

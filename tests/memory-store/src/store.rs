@@ -21,7 +21,7 @@ use jobq_queue::{
     WaitReply, WaitingTypes, Waits, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use crate::daemons::Daemons;
 use crate::pages::within_page_size;
@@ -34,6 +34,15 @@ pub struct MemoryStore {
     state: Mutex<State>,
     changes: watch::Sender<ChangeCursor>,
     clock: Box<dyn Fn() -> Timestamp + Send + Sync>,
+    slow_progress: Option<SlowProgress>,
+}
+
+/// Delays each write of log lines and progress, so that other writes can overtake it.
+pub struct SlowProgress {
+    /// How long each write takes to reach the queue.
+    pub latency: Duration,
+    /// Notified when a write sets off.
+    pub began: Arc<Notify>,
 }
 
 #[derive(Default)]
@@ -60,7 +69,12 @@ impl MemoryStore {
     /// Creates an empty queue that gets the current time from `clock`.
     pub fn with_clock(clock: impl Fn() -> Timestamp + Send + Sync + 'static) -> Self {
         let changes = watch::Sender::new(ChangeCursor::default().next());
-        Self { state: Mutex::default(), changes, clock: Box::new(clock) }
+        Self { state: Mutex::default(), changes, clock: Box::new(clock), slow_progress: None }
+    }
+
+    /// Creates an empty queue that is slow to store log lines and progress.
+    pub fn with_slow_progress(slow_progress: SlowProgress) -> Self {
+        Self { slow_progress: Some(slow_progress), ..Self::new() }
     }
 
     /// Adds jobs and dependencies as an application does with plain SQL. See [`Table::insert`].
@@ -205,6 +219,10 @@ impl Executor for MemoryStore {
     }
 
     async fn save_progress(&self, progress: Vec<Progress>) -> Result<(), StoreError> {
+        if let Some(slow) = &self.slow_progress {
+            slow.began.notify_one();
+            tokio::time::sleep(slow.latency).await;
+        }
         self.write(|state, _| state.table.save_progress(progress))
     }
 

@@ -71,7 +71,7 @@ impl<'a> Invocation<'a> {
         }
         receipt.warm = report.warm;
         receipt.digest = self.handler.digest();
-        receipt.lines = log::take_lines(handle);
+        receipt.lines = log::take_lines(handle).await;
         (report.outcome, receipt)
     }
 

@@ -3,8 +3,10 @@
 use jobq_queue::{LogLine, LogSource, Receipt, Timestamp};
 use jobq_sandbox::{AttemptHandle, Line, Source};
 
-/// Takes the lines that a guest has logged since the last heartbeat.
-pub(super) fn take_lines(handle: &AttemptHandle) -> Vec<LogLine> {
+/// Takes the lines that no heartbeat has stored. This waits for a heartbeat that is storing some, because the store
+/// ignores its lines if the attempt's outcome gets there first.
+pub(super) async fn take_lines(handle: &AttemptHandle) -> Vec<LogLine> {
+    let _storing = handle.lock_storing().await;
     handle.take_lines().into_iter().map(log_line).collect()
 }
 

@@ -172,27 +172,27 @@ fn stop_guest(pool: &PoolState, stale: &StaleLease) {
 /// Stores the logs and progress that running attempts have produced since the last heartbeat. If the write fails, the
 /// output is kept for the next heartbeat. The `max_log` setting limits how much can build up.
 async fn store_progress(pool: &PoolState, errors: &mut RepeatedError) {
+    let running: Vec<_> = pool.leases().running().map(|(lease, handle)| (lease.clone(), handle.clone())).collect();
+    let mut batch = Vec::new();
     let mut taken = Vec::new();
-    for (lease, handle) in pool.leases().running() {
+    for (lease, handle) in &running {
+        let storing = handle.lock_storing().await;
         let lines = handle.take_lines();
         let progress = handle.take_progress();
         if !lines.is_empty() || progress.is_some() {
-            taken.push((lease.clone(), handle.clone(), lines, progress));
+            let copies = lines.iter().cloned().map(log_line).collect();
+            batch.push(Progress { lease: lease.clone(), lines: copies, progress: progress.clone() });
+            taken.push((handle, lines, progress, storing));
         }
     }
-    if taken.is_empty() {
+    if batch.is_empty() {
         return;
     }
 
-    let mut batch = Vec::new();
-    for (lease, _, lines, progress) in &taken {
-        let lines = lines.iter().cloned().map(log_line).collect();
-        batch.push(Progress { lease: lease.clone(), lines, progress: progress.clone() });
-    }
     match pool.store.save_progress(batch).await {
         Ok(()) => errors.succeeded(),
         Err(error) => {
-            for (_, handle, lines, progress) in taken {
+            for (handle, lines, progress, _storing) in taken {
                 handle.put_back(lines, progress);
             }
             errors.failed(pool, "store the log lines of running attempts", &error);
