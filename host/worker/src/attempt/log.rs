@@ -3,8 +3,8 @@
 use jobq_queue::{LogLine, LogSource, Receipt, Timestamp};
 use jobq_sandbox::{AttemptHandle, Line, Source};
 
-/// Takes the lines that no heartbeat has stored. This waits for a heartbeat that is storing some, because the store
-/// ignores its lines if the attempt's outcome gets there first.
+/// Takes the lines that no heartbeat has stored. It first waits for any heartbeat's write to finish, because the store
+/// ignores lines that arrive after the attempt's outcome.
 pub(super) async fn take_lines(handle: &AttemptHandle) -> Vec<LogLine> {
     let _storing = handle.lock_storing().await;
     handle.take_lines().into_iter().map(log_line).collect()

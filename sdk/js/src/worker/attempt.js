@@ -194,7 +194,7 @@ export class Attempt {
   }
 
   /**
-   * Like `flush`, but keeps trying. Precedes any request that may end the attempt.
+   * Like `flush`, but keeps trying. Precedes a report or a suspension.
    * @param {Persistence} [options]
    */
   flushAll(options) {
