@@ -43,6 +43,51 @@ fn the_jobs_of_a_killed_host_run_on_the_other() {
     daemon.stop();
 }
 
+/// Locks `table` as `CREATE INDEX` does, until well after the leases of the first host have expired. That host's
+/// heartbeat is blocked by the output of a job of `guest`. The second host is idle, so it has nothing to write.
+fn leases_outlast_a_lock_on(table: &str, guest: &str, payload: &str) {
+    let [busy, idle] = hosts("[worker]\nlease = \"5s\"\n");
+    busy.plugin(guest, guest);
+    let first = busy.daemon();
+    let quiet = busy.enqueue("sleep", r#"{"ms": 20000}"#, &[]);
+    let noisy = busy.enqueue(guest, payload, &[]);
+    busy.await_status(&quiet, "running");
+    busy.await_status(&noisy, "running");
+    let second = idle.daemon_with(&ELSEWHERE);
+    idle.await_plugin("sleep", "serving");
+
+    let Server { url, schema } = busy.server.as_ref().unwrap();
+    let lock = format!(
+        "BEGIN; LOCK TABLE {schema}.{table} IN SHARE MODE;
+         SELECT pg_sleep_until(max(lease_until) + interval '5s') FROM {schema}.jobs; COMMIT"
+    );
+    let locked = CommandOutput::from(postgres::psql().args([url, "-c", &lock]).output().unwrap());
+    assert_eq!(locked.code, 0, "{locked:?}");
+
+    for id in [quiet, noisy] {
+        let job = busy.await_status(&id, "completed");
+        assert_eq!(job["attempts"], 1, "{}", job["attempts_log"]);
+    }
+    first.stop();
+    second.stop();
+}
+
+#[slow_test]
+fn leases_outlast_a_lock_on_the_jobs() {
+    leases_outlast_a_lock_on("jobs", "polite", r#"{"steps": 100, "ms": 200}"#);
+}
+
+#[slow_test]
+fn leases_outlast_a_lock_on_the_commits() {
+    leases_outlast_a_lock_on("jobs__commits", "polite", r#"{"steps": 100, "ms": 200}"#);
+}
+
+#[slow_test]
+fn leases_outlast_a_lock_on_the_logs() {
+    let operations = [r#"{"op": "sleep", "ms": 200}, {"op": "log"}"#; 100].join(", ");
+    leases_outlast_a_lock_on("jobs__logs", "steps", &format!("[{operations}]"));
+}
+
 #[test]
 fn a_daemon_that_is_started_again_runs_the_jobs_of_the_killed_one_at_once() {
     let project = TestProject::new("[worker]\nlease = \"1h\"\n[defaults]\nbackoff = { base = \"0s\", max = \"0s\" }\n");

@@ -30,9 +30,6 @@ impl<E: Engine> Maintenance for E {
     async fn rescue(&self, expired_by: Option<Timestamp>, limit: usize) -> Result<Vec<Rescued>, StoreError> {
         let workers = self.workers().clone();
         let stopped = Arc::new(spawn_blocking(move || workers.stopped()).await.unwrap_or_default());
-        if expired_by.is_none() && stopped.is_empty() {
-            return Ok(Vec::new());
-        }
 
         let workers = self.workers().clone();
         let locked = stopped.clone();

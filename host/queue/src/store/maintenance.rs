@@ -18,7 +18,7 @@ pub trait Maintenance: Send + Sync + 'static {
     /// An attempt is abandoned if its worker is known to be dead. If `expired_by` is set, an attempt is also abandoned
     /// if its lease had [expired](crate::AttemptRules::is_expired) by then. Pass the [time](crate::Inspector::now) of
     /// the call: while it waits for the database, the heartbeats of healthy workers are probably waiting too. A time in
-    /// the future counts as the present.
+    /// the future counts as the present. While a table lock blocks heartbeats, every call fails as busy.
     ///
     /// A job that is known not to have started returns to its position in the queue without using an attempt. If the
     /// worker recorded a crash, [`Crash::verdict`](crate::Crash::verdict) decides what happens to the jobs that had

@@ -21,6 +21,10 @@ use crate::policy::retry::LossCause;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{AttemptWrite, Daemon, JobRef, Lease, Outcome, Rescued, Status, Timestamp, Tries, WorkerName};
 
+/// Fails if a command such as `CREATE INDEX` has locked a table that heartbeats write to. Waiting could deadlock.
+const CHECK_TABLES: Sql =
+    sql!(r#"{postgres: LOCK TABLE "jobs", "jobs__logs", "jobs__commits" IN ROW EXCLUSIVE MODE NOWAIT}"#);
+
 /// Reads the lease of every running job, in the order in which the leases end. This is cheap because the daemons' slots
 /// and prefetching bound the number of such jobs.
 const LEASES: Sql = sql!(
@@ -75,6 +79,7 @@ impl Evidence {
         stopped: &[StoppedWorker],
         expired_by: Option<Timestamp>,
     ) -> Result<Option<Self>> {
+        tx.execute(CHECK_TABLES, &[]).await?;
         let mut evidence = Self {
             expired_by,
             expired: Vec::new(),

@@ -211,6 +211,19 @@ async fn a_lock_on_the_table_delays_calls() {
 }
 
 #[test]
+async fn a_rescue_fails_as_busy_while_the_logs_are_being_indexed() {
+    let options = options_at(url());
+    let store = PostgresStore::open(options.clone(), OpenMode::Create).unwrap();
+    let schema = &options.schema;
+    let other = connect(url(), "jobq").await;
+    other.batch_execute(&format!("BEGIN; CREATE INDEX ON {schema}.jobs__logs (level)")).await.unwrap();
+    let refused = store.rescue(None, 9).await.unwrap_err();
+    assert!(matches!(refused, StoreError::Busy), "{refused:?}");
+    other.batch_execute("COMMIT").await.unwrap();
+    store.rescue(None, 9).await.unwrap();
+}
+
+#[test]
 async fn a_reconnection_counts_as_a_change_because_notifications_may_have_been_lost() {
     const NEVER: Duration = Duration::from_secs(3600);
     let options = options_at(url());
