@@ -13,6 +13,7 @@ import urllib.error
 import urllib.request
 
 from check import MAX_ATTEMPTS
+from effects import MAX_FAILURES
 
 HANDLERS = pathlib.Path(__file__).resolve().parent / "handlers"
 
@@ -28,7 +29,7 @@ lease = "3s"
 [defaults]
 backoff = {{ base = "20ms", max = "20ms" }}
 max_attempts = {MAX_ATTEMPTS}
-retry = {{ failed = {{ max_attempts = 4 }} }}
+retry = {{ failed = {{ max_attempts = {MAX_FAILURES} }} }}
 
 [jobs.child]
 

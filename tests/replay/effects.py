@@ -13,8 +13,11 @@ from reference import Path
 # The share of side effects after which the handler is told to exit at once. In a worker, that ends all of its attempts.
 CRASH_RATE = 0.02
 
-# In the JavaScript sandbox, an exit is a failed attempt, and a job may have only a few of those.
+# How often one job may be told to exit.
 MAX_EXITS = 2
+
+# How many attempts of a job may fail. In the sandbox, an exit is such a failure, so it must not be the last one.
+MAX_FAILURES = 4
 
 
 @dataclass
@@ -64,7 +67,8 @@ class World:
         verdict = verdicts[min(number, len(verdicts)) - 1]
         outcome = f"{verdict} {step} #{number}"
         self.effects.append(Effect(step, outcome, is_after_retry=self.was_retried, time=time.monotonic(), **report))
-        if self.exits < MAX_EXITS and not self.was_rolled_back and random.random() < CRASH_RATE:
+        may_exit = self.exits < MAX_EXITS and report["attempt"] < MAX_FAILURES and not self.was_rolled_back
+        if may_exit and random.random() < CRASH_RATE:
             self.exits += 1
             return "crash"
         return outcome
