@@ -46,7 +46,8 @@ class World:
     program: Program
     effects: list[Effect] = field(default_factory=list)
     starts: int = 0
-    exits: int = 0
+    # The numbers of the attempts that were told to exit. One whose handler has already thrown reports only that error.
+    exits: list[int] = field(default_factory=list)
     was_retried: bool = False
     was_rolled_back: bool = False
     # When the handler last made a request.
@@ -67,9 +68,9 @@ class World:
         verdict = verdicts[min(number, len(verdicts)) - 1]
         outcome = f"{verdict} {step} #{number}"
         self.effects.append(Effect(step, outcome, is_after_retry=self.was_retried, time=time.monotonic(), **report))
-        may_exit = self.exits < MAX_EXITS and report["attempt"] < MAX_FAILURES and not self.was_rolled_back
+        may_exit = len(self.exits) < MAX_EXITS and report["attempt"] < MAX_FAILURES and not self.was_rolled_back
         if may_exit and random.random() < CRASH_RATE:
-            self.exits += 1
+            self.exits.append(report["attempt"])
             return "crash"
         return outcome
 
