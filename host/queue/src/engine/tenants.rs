@@ -50,6 +50,7 @@ impl<E: Engine> Tenants for E {
             }
             for batch in jobs.chunks(ERASED_JOBS) {
                 if !erase_jobs(self, name.clone(), batch.to_vec()).await? {
+                    self.erase_deleted().await;
                     return Ok(());
                 }
             }

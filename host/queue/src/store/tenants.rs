@@ -28,7 +28,7 @@ pub trait Tenants: Send + Sync + 'static {
     /// the tenant. Only its usage and activity counts remain. Does nothing to any other tenant.
     ///
     /// This takes many short transactions. It can be called again after an error or a crash, and by several processes
-    /// at once.
+    /// at once. Each call ends with [`erase_deleted`](crate::Admin::erase_deleted), even if another got there first.
     ///
     /// # Errors
     ///

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jobq_queue::prelude::*;
-use jobq_queue::{Pruned, Retention, Store};
+use jobq_queue::{Digest, NewTenant, Pruned, Retention, Store, TenantName, TenantUpdate};
 
 use super::File;
 use crate::store::{claim, job, line, receipt};
@@ -204,4 +204,24 @@ async fn the_text_of_jobs_deleted_manually_is_gone_from_the_files() {
     store.erase_deleted().await;
     assert_eq!(log(), 0);
     assert_eq!((deleted.deleted, hits(&file, MARKER)), (20, 0));
+}
+
+/// The request for an erasure races with the daemon's own task, and mustn't respond while the log holds deleted text.
+#[test]
+async fn an_erasure_that_another_caller_finishes_still_empties_the_log() {
+    let file = File::new();
+    let store = file.store();
+    let name = TenantName::parse("acme").unwrap();
+    let token = Digest::of(b"token");
+    let tenant = NewTenant { name: name.clone(), plan: "free".to_owned(), token, is_suspended: false };
+    store.create_tenant(tenant).await.unwrap();
+    store.enqueue((0..250).map(|_| job("acme.a")).collect()).await.unwrap();
+    store.update_tenant(name.clone(), TenantUpdate { begins_erasure: true, ..TenantUpdate::default() }).await.unwrap();
+    // The trigger removes the tenant after the first batch of jobs, as the other caller's last transaction would.
+    let trigger = "CREATE TRIGGER finish AFTER DELETE ON jobs BEGIN DELETE FROM jobs__tenants; END";
+    file.external().execute_batch(trigger).unwrap();
+
+    store.finish_erasure(name).await.unwrap();
+    assert!(count(&file, "jobs") > 0, "the erasure has stopped between two batches");
+    assert_eq!(file.path().with_extension("db-wal").metadata().unwrap().len(), 0);
 }
