@@ -74,8 +74,5 @@ fn check_prints_the_schema_that_is_committed() {
     let output = project.jobq(&["check", "--schema"]);
     let copy = jobq_harness::repository().join("jobq.schema.json");
     assert_eq!(output.code, 0);
-    assert!(
-        output.stdout == fs::read_to_string(copy).unwrap(),
-        "BLESS=1 cargo test -p jobq-daemon --test config updates it"
-    );
+    assert!(output.stdout == fs::read_to_string(copy).unwrap(), "BLESS=1 cargo test -p jobq-config updates it");
 }

@@ -7,13 +7,12 @@ use super::sources;
 const RESTRICTED: [(&str, &[&str]); 4] = [
     ("rusqlite::", &["queue/src/sqlite/", "cli/src/bench/"]),
     ("sqlite::", &["queue/src/", "cli/src/bench/"]),
-    ("toml::", &["daemon/src/config/", "cli/src/commands/plugin/project/"]),
+    ("toml::", &["config/src/", "cli/src/commands/plugin/project/"]),
     ("axum::", &["daemon/src/server/"]),
 ];
 
 /// The layers of a crate as path prefixes, highest first. A file belongs to the first one that matches.
-const LAYERS: [(&str, &[&str]); 2] =
-    [("daemon", &["daemon/", "server/", "api/", "config/"]), ("sandbox", &["plugins/", ""])];
+const LAYERS: [(&str, &[&str]); 2] = [("daemon", &["daemon/", "server/", "api/"]), ("sandbox", &["plugins/", ""])];
 
 #[test]
 fn libraries_are_used_only_by_the_modules_that_wrap_them() {

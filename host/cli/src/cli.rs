@@ -4,8 +4,8 @@ use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use jobq_config::{credentials, suggest};
 use jobq_daemon::api::jobs::change;
-use jobq_daemon::config::{credentials, suggest};
 use jobq_sandbox::plugins::Precompiled;
 
 use crate::commands::{

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use jobq_daemon::config::Settings;
+use jobq_config::Settings;
 use jobq_sandbox::plugins::{Compiler, Precompiled, compile_as_child};
 use tokio::signal::unix::{SignalKind, signal};
 

@@ -6,9 +6,8 @@ use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use anyhow::Context as _;
+use jobq_config::{ConfigError, Environment, Location, Problem, Scope, Settings};
 use jobq_daemon::api::fleet::known_types::NO_SETTINGS;
-use jobq_daemon::config;
-use jobq_daemon::config::{ConfigError, Environment, Location, Problem, Scope, Settings};
 use jobq_queue::{JobType, OpenError, OpenMode, Store, TypePattern};
 use parking_lot::Mutex;
 
@@ -91,7 +90,7 @@ impl Context {
     /// Loads the settings for a command that only needs the database. A problem only causes a warning, unless it leaves
     /// it uncertain which queue to use.
     pub(crate) fn queue_settings(&self) -> anyhow::Result<Settings> {
-        let (settings, problems) = config::load_for_queue(&self.location(), &environment())?;
+        let (settings, problems) = jobq_config::load_for_queue(&self.location(), &environment())?;
         warn(&problems);
         Ok(settings)
     }
@@ -109,21 +108,21 @@ impl Context {
 
     /// Like [`queue_settings`](Self::queue_settings), without the warnings.
     pub(crate) fn queue_settings_quietly(&self) -> anyhow::Result<Settings> {
-        let (settings, _) = config::load_for_queue(&self.location(), &environment())?;
+        let (settings, _) = jobq_config::load_for_queue(&self.location(), &environment())?;
         Ok(settings)
     }
 
     /// Loads the settings, using defaults in place of invalid values, and also returns the problems. Fails only if the
     /// file can't be read at all.
     pub(crate) fn load_valid_parts(&self) -> Result<(Settings, Vec<Problem>), ConfigError> {
-        config::load_valid_parts(&self.location(), &environment())
+        jobq_config::load_valid_parts(&self.location(), &environment())
     }
 
     /// Loads the settings and resolves the secrets of one job type, so that its handler can run. Problems in other
     /// types are ignored.
     pub(crate) fn load_to_try(&self, job_type: &JobType) -> Result<Settings, ConfigError> {
         let (settings, mut problems) = self.load_valid_parts()?;
-        problems.extend(config::Exposure::default().problems(&settings));
+        problems.extend(jobq_config::Exposure::default().problems(&settings));
         problems.retain(|problem| problem.affects(job_type.as_str()));
         ConfigError::unless_empty(problems)?;
         settings.with_secrets_of_none_but(job_type).with_secrets(|name| std::env::var_os(name))

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use hyper::Uri;
-use jobq_daemon::config::Settings;
+use jobq_config::Settings;
 
 /// Returns the value of `JOBQ_URL`, unless it is unset or empty.
 pub(crate) fn url_variable() -> Option<String> {

@@ -1,9 +1,9 @@
 //! Exit codes, and errors that carry one.
 
+use jobq_config::{ConfigError, RenderStyle};
 use jobq_daemon::StartError;
 use jobq_daemon::api::RequestError;
 pub(crate) use jobq_daemon::api::{Code, Failure};
-use jobq_daemon::config::{ConfigError, RenderStyle};
 use jobq_queue::{OpenError, StoreError};
 
 use crate::print::render::paragraph;

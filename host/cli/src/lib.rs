@@ -42,7 +42,7 @@ mod sys;
 #[cfg(feature = "cli")]
 mod systemd;
 #[cfg(feature = "cli")]
-pub use jobq_daemon::config;
+pub use jobq_config as config;
 pub use jobq_queue as queue;
 #[cfg(feature = "daemon")]
 pub use jobq_sandbox::{self as sandbox, plugins};

@@ -4,7 +4,6 @@
 //! that the HTTP API shares with the command line.
 
 pub mod api;
-pub mod config;
 mod daemon;
 mod deployments;
 #[cfg(feature = "otlp")]

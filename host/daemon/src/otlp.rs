@@ -13,6 +13,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::connect::HttpConnector;
+use jobq_config::credentials::redact;
 use jobq_queue::{Claimed, TraceParent};
 use jobq_worker::{AttemptEnd, AttemptSpan, AttemptTracer};
 use opentelemetry::trace::{
@@ -26,8 +27,6 @@ use opentelemetry_otlp::WithHttpConfig;
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::{SdkTracer, SdkTracerProvider, Span};
 use tokio::runtime::Handle;
-
-use crate::config::credentials::redact;
 
 /// The variables that can name the collector. If neither is set, no spans are exported.
 const ENDPOINTS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"];

@@ -1,11 +1,11 @@
 //! Compares valid settings with the files that they refer to. A daemon logs these findings, and `jobq check` reports
 //! them.
 
+use jobq_config::{Settings, suggest};
 use jobq_sandbox::plugins::{NotServed, PluginTypes, files_named_after};
 use jobq_worker::ServedTypes;
 
 use crate::api::fleet::external::is_external;
-use crate::config::{Settings, suggest};
 
 /// The remedy for a type without a working plugin.
 pub const HELP_WITH_PLUGIN: &str = "put a working .js, .ts, .py or .wasm file in the plugin directory, run `jobq plugin build` if the \

@@ -9,14 +9,14 @@ use jobq_daemon::api::fleet::known_types::KnownTypes;
 use jobq_daemon::api::jobs::bulk::{self, Format};
 use jobq_daemon::api::jobs::edit::EditFields;
 use jobq_daemon::api::jobs::new_job::ManyJobs;
-use jobq_daemon::config::{self, Environment, Settings};
+use jobq_config::{Environment, Settings};
 use jobq_worker::authorization::Caller;
 use serde_json::value::RawValue;
 
 const MAX_JOBS: usize = 8;
 
 static SETTINGS: LazyLock<Settings> = LazyLock::new(|| {
-    config::check("[queue]\nmax_payload = 100", "jobq.toml", Path::new(""), &Environment::default()).unwrap()
+    jobq_config::check("[queue]\nmax_payload = 100", "jobq.toml", Path::new(""), &Environment::default()).unwrap()
 });
 
 libfuzzer_sys::fuzz_target!(|body: &[u8]| {

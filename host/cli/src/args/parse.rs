@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use clap::builder::{PathBufValueParser, TypedValueParser};
+use jobq_config::credentials::{is_connection_string, redact};
 pub(crate) use jobq_daemon::api::format::parse::{MAX_DELAY, duration, moment, tag, tags};
-use jobq_daemon::config::credentials::{is_connection_string, redact};
 use jobq_queue::Priority;
 
 use crate::exit::Failure;

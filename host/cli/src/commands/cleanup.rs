@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::builder::TypedValueParser;
+use jobq_config::Settings;
 use jobq_daemon::api::fleet::external::is_external;
-use jobq_daemon::config::Settings;
 use jobq_queue::{OpenMode, Retention, RetentionByType, Status, Store, StoreError, TenantName};
 use jobq_sandbox::plugins::PluginTypes;
 

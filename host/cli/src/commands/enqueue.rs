@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use jobq_config::Settings;
 use jobq_daemon::api::RequestError;
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::fleet::known_types::KnownTypes;
 use jobq_daemon::api::jobs::authorize::authorize_all;
 use jobq_daemon::api::jobs::disk_reserve;
 use jobq_daemon::api::jobs::new_job::{EnqueuedObject, JobFields, ManyJobs};
-use jobq_daemon::config::Settings;
 use jobq_queue::{Enqueued, NewJob, OpenMode, Priority, Quota, Store, TraceParent};
 use jobq_worker::authorization::Caller;
 

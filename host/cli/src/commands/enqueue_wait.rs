@@ -3,8 +3,8 @@
 use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 
+use jobq_config::Settings;
 use jobq_daemon::api::fleet::daemons::{self, Service};
-use jobq_daemon::config::Settings;
 use jobq_queue::{ChangeCursor, Daemon, Id, JobType, PluginReport, Remedy, Status, Store, Timestamp};
 use jobq_sandbox::plugins::PluginTypes;
 use jobq_worker::is_on_this_host;

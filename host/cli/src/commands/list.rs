@@ -2,13 +2,13 @@
 
 use clap::ValueEnum;
 use comfy_table::Cell;
+use jobq_config::Settings;
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::fleet::known_types::{unknown_type, unserved};
 use jobq_daemon::api::format::cell::first_line;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job;
 use jobq_daemon::api::jobs::waits::Suspension;
-use jobq_daemon::config::Settings;
 use jobq_daemon::{OptionsByType, options_by_type};
 use jobq_queue::{
     Daemon, Filter, Id, Inspector, Job, JobSummary, JobTime, Order, Page, Resolved, Status, Store, Timestamp, Waiting,

@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
+use jobq_config::Settings;
 use jobq_daemon::api::RequestError;
 use jobq_daemon::api::fleet::known_types::unknown_type;
 use jobq_daemon::api::jobs::change::{BATCH, Change, ChangedJob, DryRun, OperationWords, Queue, retry_together, words};
 use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
 use jobq_daemon::api::jobs::recovery::kept_failure;
 use jobq_daemon::api::jobs::selection::Selection;
-use jobq_daemon::config::Settings;
 use jobq_queue::{DropSteps, Filter, Id, JobRef, JobTime, OpenMode, Selected, Status, Store};
 use tokio::task::JoinSet;
 

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
+use jobq_config::Database;
 use jobq_daemon::api::fleet::daemons;
-use jobq_daemon::config::Database;
 use jobq_queue::postgres::{ImportError, PostgresUrl};
 use jobq_queue::{Backend, OpenMode, postgres};
 

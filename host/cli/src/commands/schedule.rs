@@ -1,23 +1,23 @@
 //! `jobq schedule`: lists, sets, deletes, triggers, pauses and resumes schedules.
 
-use crate::remote::{Call, Remote};
-use hyper::Method;
-use jobq_daemon::api::fleet::daemons;
-use jobq_daemon::api::new_schedule::ScheduleFields;
-use serde_json::value::RawValue;
-use serde_json::{Value, json};
 use std::time::Duration;
 
+use hyper::Method;
+use jobq_config::Settings;
+use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::new_job::EnqueuedObject;
+use jobq_daemon::api::new_schedule::ScheduleFields;
 use jobq_daemon::api::schedules::{ScheduleObject, find, run_now};
-use jobq_daemon::config::Settings;
 use jobq_queue::{Enqueued, JobType, OpenMode, Schedules, Timestamp};
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
 
 use crate::context::Context;
 use crate::exit::Code;
 use crate::print::output;
 use crate::print::output::{Column, cell, print_stderr};
+use crate::remote::{Call, Remote};
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Command {

@@ -1,7 +1,7 @@
 //! `jobq token`: generates tokens for the HTTP API.
 
+use jobq_config::Role;
 use jobq_daemon::api::token;
-use jobq_daemon::config::Role;
 use jobq_queue::TypePattern;
 use serde::Serialize;
 

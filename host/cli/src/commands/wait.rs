@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use jobq_config::Settings;
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::fleet::daemons::Service;
 use jobq_daemon::api::format::cell::first_line;
@@ -10,7 +11,6 @@ use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job;
 use jobq_daemon::api::jobs::lookup::job_id;
 use jobq_daemon::api::jobs::waits::Suspension;
-use jobq_daemon::config::Settings;
 use jobq_queue::{ChangeCursor, Id, Job, Status, Store, Timestamp};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 

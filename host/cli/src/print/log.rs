@@ -156,7 +156,7 @@ fn parse_filter(text: &str) -> Result<Targets, ParseError> {
         ("jobq::sandbox", "jobq_sandbox"),
         ("jobq::plugins", "jobq_sandbox::plugins"),
         ("jobq::worker", "jobq_worker"),
-        ("jobq::config", "jobq_daemon::config"),
+        ("jobq::config", "jobq_config"),
         ("jobq::server", "jobq_daemon::server"),
     ];
     let mut text = text.to_owned();

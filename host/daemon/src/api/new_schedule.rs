@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use jobq_config::Settings;
 use jobq_queue::{
     JobType, NewSchedule, PatternQuota, Payload, ScheduleRefusal, ScheduleSpec, Scheduler, TypePattern, TypeSet,
 };
@@ -13,7 +14,6 @@ use serde_json::value::RawValue;
 use super::format::cell::cell;
 use super::jobs::new_job::deserialize_some;
 use super::{Code, Failure, RequestError};
-use crate::config::Settings;
 
 /// The largest payload, in bytes. Daemons read every schedule about once a second while the queue is in use.
 const MAX_PAYLOAD: usize = 16 << 10;

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
+use jobq_config::{Settings, suggest};
 use jobq_queue::{Daemon, Due, Enqueued, JobType, Schedule, Scheduler, Store, StoreError, Timestamp};
 use jobq_worker::Plan;
 use schemars::JsonSchema;
@@ -13,7 +14,6 @@ use super::format::instant::Instant;
 use super::jobs::authorize::refuse_suspended;
 use super::jobs::disk_reserve;
 use super::{Code, Failure, RequestError};
-use crate::config::{Settings, suggest};
 
 /// The number of upcoming occurrences to show.
 const SHOWN: usize = 5;

@@ -1,5 +1,6 @@
 //! The state of the queue as JSON: job counts by state and type, pauses, and running daemons.
 
+use jobq_config::Settings;
 use jobq_queue::{Counts, Daemon, Overview, Status, Timestamp, TypeOverview, TypeStates};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -8,7 +9,6 @@ use super::fleet::daemons::DaemonObject;
 use super::fleet::known_types::unserved;
 use super::fleet::pauses::PauseObject;
 use super::format::instant::Instant;
-use crate::config::Settings;
 
 /// The state of the queue.
 #[derive(Clone, Debug, Serialize, JsonSchema)]

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jobq_config::Settings;
 use jobq_queue::{OpenError, OpenMode, Store, StoreError};
 use jobq_sandbox::EngineError;
 use jobq_sandbox::plugins::{Approvals, Compiler, Registry};
@@ -10,7 +11,6 @@ use jobq_worker::PluginHandlers;
 use thiserror::Error;
 use tokio::task::spawn_blocking;
 
-use crate::config::Settings;
 use crate::deployments::SecretKeyError;
 
 /// The delay between attempts to reach the database server.

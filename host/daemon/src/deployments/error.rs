@@ -1,13 +1,12 @@
 //! Why a deployment is refused.
 
 use bytesize::ByteSize;
+use jobq_config::Excess;
 use jobq_queue::{JobType, StoreError, TypePattern};
 use jobq_sandbox::plugins::LoadFileError;
 use jobq_sandbox::{LoadError, ScriptError};
 use jobq_worker::Suspension;
 use thiserror::Error;
-
-use crate::config::Excess;
 
 /// Why a deployment is refused. No message names another pattern than the type's own, or quotes a secret.
 #[derive(Debug, Error)]

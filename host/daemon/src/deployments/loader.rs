@@ -6,6 +6,9 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
 use bytesize::ByteSize;
+use jobq_config::{
+    DeployedSettings, Excess, Settings, ceiling_of_tenant, defaults_under, lower_to_ceiling, resolve_self,
+};
 use jobq_queue::{Deployment, DeploymentSpec, JobType, Store, Tenant, TypePattern};
 use jobq_sandbox::plugins::{Registry, TypeOptions, Upload, UploadLoader, Version};
 use jobq_sandbox::{Sandbox, UnknownImports, Variables};
@@ -18,9 +21,6 @@ use super::error::DeployError;
 use super::secret_keys::SecretKeys;
 use super::secrets::{Opened, SecretValues};
 use crate::api::deployments::CodeLanguage;
-use crate::config::{
-    DeployedSettings, Excess, Settings, ceiling_of_tenant, defaults_under, lower_to_ceiling, resolve_self,
-};
 
 /// Loads the deployments of one daemon.
 pub(crate) struct Loader {

@@ -5,13 +5,13 @@
 
 use std::ffi::OsString;
 
+use jobq_config::Settings;
 use jobq_queue::{JobType, Store, StoreError};
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::rand::{SecureRandom, SystemRandom};
 use thiserror::Error;
 
 use super::error::DeployError;
-use crate::config::Settings;
 
 /// The error for an invalid `JOBQ_SECRET_KEY`. It doesn't quote the value.
 #[derive(Debug, Error)]

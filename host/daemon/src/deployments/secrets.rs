@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use jobq_config::is_variable;
 use jobq_queue::{DeploymentSpec, JobType};
 use jobq_sandbox::{MAX_SECRET_LEN, MIN_SECRET_LEN, Secret, Secrets};
 use serde_json::value::RawValue;
@@ -9,7 +10,6 @@ use serde_json::value::RawValue;
 use super::error::DeployError;
 use super::secret_keys::SecretKeys;
 use crate::api::format::cell::cell;
-use crate::config::is_variable;
 
 /// The most secrets of one deployment. Each has to be searched for in everything that the handler prints.
 const MAX_SECRETS: usize = 64;

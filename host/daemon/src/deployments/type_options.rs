@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use jobq_config::Settings;
 use jobq_queue::{JobType, Store, StoreError};
 use jobq_worker::JobTypeOptions;
 
 use super::loader::Resolved;
-use crate::config::Settings;
 
 /// The options of job types, by name.
 pub type OptionsByType = BTreeMap<String, Arc<JobTypeOptions>>;

@@ -5,13 +5,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
+use jobq_config::Exposure;
 use tokio::sync::Notify;
 
 use super::saved::{Saved, Sources};
 use super::settling::{Settling, Verdict};
 use super::stamps::Stamps;
 use super::watch::Watch;
-use crate::config::Exposure;
 
 /// The methods block for as long as the file system does.
 pub(super) struct Files {

@@ -4,10 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use jobq_config::{AccessToken, Problem, Scope, Settings};
 use jobq_queue::{JobType, Remedy, SettingsProblem, TypePattern};
 use jobq_sandbox::Grants;
-
-use crate::config::{AccessToken, Problem, Scope, Settings};
 
 /// Problems, sorted by what they affect.
 #[derive(Debug, Default)]

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use jobq_config::{Problem, Settings, suggest};
 use jobq_queue::{Remedy, SettingsProblem};
 
 use super::isolation::{self, LastGood, Sorted};
 use super::saved::Parsed;
 use super::weakening::weakenings;
-use crate::config::{Problem, Settings, suggest};
 
 /// Why the settings were read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use jobq_config::{ConfigError, Environment, Exposure, Location, Problem, Settings};
+
 use super::stamps::Stamps;
-use crate::config::{self, ConfigError, Environment, Exposure, Location, Problem, Settings};
 
 /// Where a daemon's settings come from.
 #[derive(Clone, Debug)]
@@ -38,7 +39,7 @@ impl Sources {
     pub(super) fn read(&self, exposure: &Exposure, busy: &BTreeSet<PathBuf>) -> Saved {
         let mut stamps = Stamps::default();
         stamps.add(self.location.path());
-        let (mut settings, mut problems) = match config::load_valid_parts(&self.location, &self.environment) {
+        let (mut settings, mut problems) = match jobq_config::load_valid_parts(&self.location, &self.environment) {
             Ok(loaded) => loaded,
             Err(error) => return Saved { stamps, parsed: Err(error) },
         };

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use jobq_config::{ConfigError, Environment, Exposure, Location, RenderStyle, Settings};
 use jobq_queue::SettingsProblem;
 
 use super::isolation::{self, Sorted};
 use super::saved::{Parsed, Sources};
 use super::stamps::Stamps;
-use crate::config::{self, ConfigError, Environment, Exposure, Location, RenderStyle, Settings};
 
 /// The settings that a daemon starts with, and what it needs in order to reload them.
 #[derive(Debug)]
@@ -41,7 +41,7 @@ impl StartupSettings {
         isolation::isolate(&mut settings, &sorted.by_type, None);
         exposure.admit(&settings)?;
         for (name, problems) in &sorted.by_type {
-            let problems = config::render(problems, RenderStyle::Plain);
+            let problems = jobq_config::render(problems, RenderStyle::Plain);
             tracing::error!(
                 "type `{name}` is out of service until its settings are corrected:\n{}",
                 problems.trim_end()

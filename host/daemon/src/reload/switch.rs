@@ -4,9 +4,8 @@
 
 use std::collections::BTreeSet;
 
+use jobq_config::Settings;
 use jobq_queue::JobType;
-
-use crate::config::Settings;
 
 /// Returns the types that keep the options of `in_effect` instead of taking those of `accepted`. `upgrades` are the
 /// types whose plugin file isn't the version that serves them.
@@ -27,11 +26,11 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::config::{self, Environment};
+    use jobq_config::Environment;
 
     #[test]
     fn new_grants_wait_for_the_plugin_and_new_limits_do_not() {
-        let parse = |text| config::check(text, "jobq.toml", Path::new(""), &Environment::default()).unwrap();
+        let parse = |text| jobq_config::check(text, "jobq.toml", Path::new(""), &Environment::default()).unwrap();
         let old = parse("[jobs.a]\nenv = { A = '1' }");
         let waits =
             |new, upgrade: &str| !postponed(&old, &parse(new), &BTreeSet::from([upgrade.to_owned()])).is_empty();

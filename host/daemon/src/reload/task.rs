@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use jobq_config::{AccessToken, Exposure, RenderStyle, Settings};
 use jobq_queue::{JobType, Remedy, SettingsProblem, SettingsReport};
 use jobq_sandbox::plugins::{Approval, Registry, State};
 use jobq_worker::Reloads;
@@ -19,7 +20,6 @@ use super::saved::Saved;
 use super::settling::DEBOUNCE;
 use super::startup::StartupSettings;
 use super::switch;
-use crate::config::{self, AccessToken, Exposure, RenderStyle, Settings};
 use crate::preflight;
 
 /// How often the files are checked even without an event, because not every file system sends events.
@@ -374,7 +374,7 @@ fn log_rejections(plan: &Plan) {
     if !plan.problems.is_empty() {
         tracing::error!(
             "the settings have problems:\n{}",
-            config::render(&plan.problems, RenderStyle::Plain).trim_end()
+            jobq_config::render(&plan.problems, RenderStyle::Plain).trim_end()
         );
     }
 }

@@ -6,9 +6,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use jobq_config::{AccessToken, DEFAULT_RETENTION, Settings};
 use jobq_sandbox::plugins::TypeOptions;
-
-use crate::config::{AccessToken, DEFAULT_RETENTION, Settings};
 
 /// Describes each way in which `new` protects less than `old`, such as "turns authentication off".
 ///
@@ -76,10 +75,10 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::config::{self, Environment};
+    use jobq_config::Environment;
 
     fn found(old: &str, new: &str) -> Vec<String> {
-        let parse = |text| config::check(text, "jobq.toml", Path::new(""), &Environment::default()).unwrap();
+        let parse = |text| jobq_config::check(text, "jobq.toml", Path::new(""), &Environment::default()).unwrap();
         let old = parse(old);
         weakenings(&old, &parse(new), &old.server.tokens)
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use jobq_config::Settings;
 use jobq_queue::{Counts, Overview, Status, Store, StoreError, TenantName};
 use jobq_sandbox::plugins::Registry;
 use jobq_worker::{DeploymentGate, ExternalWorkers, Failures, Health};
@@ -18,7 +19,6 @@ use super::limits::unsent::Unsent;
 use crate::api::jobs::change::Queue;
 use crate::api::jobs::dead_groups::DeadGroups;
 use crate::api::status::count;
-use crate::config::Settings;
 use crate::deployments::Loader;
 
 pub(crate) struct Setup {

@@ -32,7 +32,7 @@ use self::app::App;
 pub(crate) use self::app::{Setup, Startup};
 use self::transport::connections;
 pub use self::transport::tls::Certificate;
-use crate::config::Settings;
+use jobq_config::Settings;
 
 pub(crate) struct Server {
     app: Arc<App>,

@@ -13,6 +13,7 @@ use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, get, on};
+use jobq_config::Role;
 
 use super::app::App;
 use super::handlers::{
@@ -29,7 +30,6 @@ use super::request::guard::guard;
 use super::request::lock_timeout::limit_lock_wait;
 use super::request::parameters::Parameters;
 use crate::api::jobs::new_job::JobFields;
-use crate::config::Role;
 
 const FORCE: &str = "Set to `true` to enqueue a job type that has no handler yet.";
 const REQUEST_KEY: &str = "A unique value of up to 255 characters that makes the request safe to retry.";

@@ -3,7 +3,7 @@
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::path::PathBuf;
 
-use jobq_daemon::config::Settings;
+use jobq_config::Settings;
 use jobq_queue::Retention;
 use jobq_worker::{ServedTypes, WorkerOptions};
 

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use jobq_daemon::config::Settings;
+use jobq_config::Settings;
 use jobq_queue::{JobType, Payload};
 use jobq_sandbox::plugins::extension_of;
 

@@ -5,14 +5,14 @@ pub(crate) mod requirements;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jobq_config::{Database, Problem, RenderStyle, Settings, Written};
+use jobq_daemon::SecretKeys;
 use jobq_daemon::api::fleet::external::is_external;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::schedules;
-use jobq_daemon::config::{Database, Problem, RenderStyle, Settings, Written};
 use jobq_daemon::preflight::{
     HELP_WITH_PLUGIN, Unserved, may_be_served, missing_directories, unserved, unused_plugins,
 };
-use jobq_daemon::{SecretKeys, config};
 use jobq_queue::{OpenMode, ScheduleSpec, Timestamp};
 use jobq_sandbox::plugins::{Cache, PluginTypes, Source, Version, load_file, pin_refusal};
 use jobq_sandbox::{Kind, Plugin};
@@ -116,7 +116,7 @@ impl<'a> From<&'a Problem> for Found<'a> {
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     if args.schema {
-        output::print(&serde_json::to_string_pretty(&config::schema())?)?;
+        output::print(&serde_json::to_string_pretty(&jobq_config::schema())?)?;
         return Ok(Code::Ok);
     }
 
@@ -164,7 +164,7 @@ fn check(args: &Args, context: &Context) -> anyhow::Result<Findings> {
     if let Err(error) = with_secrets {
         unusable.extend_from_slice(error.problems());
     }
-    unusable.extend(config::Exposure::default().problems(&settings));
+    unusable.extend(jobq_config::Exposure::default().problems(&settings));
 
     let has_invalid_settings = !invalid.is_empty() || !unusable.is_empty();
     let problems = [invalid, found.problems, unusable].concat();
@@ -308,7 +308,7 @@ fn wrong_digest(name: &str, source: &Source, version: &Version, written: &Writte
 /// plugin without its grants.
 fn help_for(name: &str, types: &PluginTypes, settings: &Settings) -> String {
     let unnamed = types.names().filter(|other| !settings.names(other));
-    match config::suggest::closest(name, unnamed) {
+    match jobq_config::suggest::closest(name, unnamed) {
         Some(near) if settings.names(name) => {
             let file = types.file(near);
             format!("did you mean `[jobs.{near}]`? Without it, {file} runs with the defaults and without these grants")
@@ -398,7 +398,7 @@ fn note_unused_files(settings: &Settings, written: &Written, types: &PluginTypes
 /// Adds a note for each external type that has grants or limits of the sandbox.
 fn note_unenforced_keys(settings: &Settings, written: &Written, findings: &mut Findings) {
     for name in settings.worker.job_types.external().map(|name| name.as_str()) {
-        let keys = config::SANDBOX_KEYS.iter().filter(|key| written.has_key(name, key));
+        let keys = jobq_config::SANDBOX_KEYS.iter().filter(|key| written.has_key(name, key));
         let keys: Vec<String> = keys.map(|key| format!("`{key}`")).collect();
         if !keys.is_empty() {
             let note = format!(
@@ -443,7 +443,7 @@ fn check_directories(settings: &Settings, written: &Written, deployed: &BTreeSet
 
 fn print_problems(problems: &[Problem]) -> anyhow::Result<()> {
     let style = if terminal::has_colour(&std::io::stdout()) { RenderStyle::Colour } else { RenderStyle::Plain };
-    if problems.is_empty() { Ok(()) } else { output::print_coloured(&config::render(problems, style)) }
+    if problems.is_empty() { Ok(()) } else { output::print_coloured(&jobq_config::render(problems, style)) }
 }
 
 fn render_text(findings: &Findings, is_settings_only: bool) -> String {

@@ -5,8 +5,8 @@ use std::io::{ErrorKind, Read, Write};
 use std::path::Path;
 use std::time::Duration;
 
+use jobq_config::Server;
 use jobq_daemon::api::format::when;
-use jobq_daemon::config::Server;
 use jobq_daemon::server::Certificate;
 use jobq_queue::{OpenError, PostgresOptions, QueueOptions, Timestamp, UnownedFile};
 

@@ -4,8 +4,7 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use jobq_daemon::config;
-use jobq_daemon::config::{Environment, Settings, UserDirs};
+use jobq_config::{Environment, Settings, UserDirs};
 
 use crate::bundled::Bundled;
 use crate::print::output::print_stderr;
@@ -86,7 +85,7 @@ impl DemoProject {
 
     pub(super) fn settings(&self) -> anyhow::Result<Settings> {
         let environment = Environment::default().with_user_dirs(UserDirs::of_process());
-        Ok(config::check(&self.settings, "jobq.toml", &self.dir, &environment)?)
+        Ok(jobq_config::check(&self.settings, "jobq.toml", &self.dir, &environment)?)
     }
 
     pub(super) fn print_next_steps(&self) {

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use jobq_daemon::config::Settings;
+use jobq_config::Settings;
 use jobq_queue::Digest;
 
 use crate::commands::plugin::application::{Application, Bundle, Ecosystem, HANDLER_DIR, HandlerFile, is_bundle};

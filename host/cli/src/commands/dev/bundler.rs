@@ -4,7 +4,7 @@ use std::io::Read as _;
 use std::process::Stdio;
 use std::thread;
 
-use jobq_daemon::config::Settings;
+use jobq_config::Settings;
 
 use super::changes::{self, POLL_INTERVAL};
 use super::processes::{Process, Processes};

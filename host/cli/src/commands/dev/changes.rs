@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
-use jobq_daemon::config::Settings;
+use jobq_config::Settings;
 
 use super::processes::Processes;
 use crate::commands::plugin::project::Sources;

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
-use jobq_daemon::config::Settings;
+use jobq_config::Settings;
 
 use self::processes::Processes;
 use super::plugin::application::{Application, Ecosystem, HANDLER_DIR, HandlerFile};

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
-use jobq_daemon::config::Settings;
+use jobq_config::Settings;
 
 use super::changes::{POLL_INTERVAL, output_dirs};
 use super::processes::{Process, Processes};

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use jobq_daemon::config::{self, Environment, Exposure, Settings};
+use jobq_config::{Environment, Exposure, Settings};
 use jobq_sandbox::plugins::PluginTypes;
 use serde::Serialize;
 
@@ -112,15 +112,16 @@ fn add_section(name: &str, section: &str, file: &Path) -> anyhow::Result<()> {
     let addition = format!("{}\n{section}", if old.ends_with('\n') { "" } else { "\n" });
 
     let base = file.parent().unwrap_or(Path::new(""));
-    let refused = |error: config::ConfigError| {
+    let refused = |error: jobq_config::ConfigError| {
         let message = format!("nothing was changed, because `{shown}` would be invalid with [jobs.{name}]:\n{error}");
         Failure::new(Code::Conflict, message).hint(format!("write a section like this one, and try again:\n{section}"))
     };
     let (settings, mut problems) =
-        config::check_valid_parts(&(old + &addition), &shown, base, &Environment::of_process()).map_err(refused)?;
+        jobq_config::check_valid_parts(&(old + &addition), &shown, base, &Environment::of_process())
+            .map_err(refused)?;
     problems.extend(Exposure::default().problems(&settings));
     problems.retain(|problem| problem.affects(name));
-    config::ConfigError::unless_empty(problems).map_err(refused)?;
+    jobq_config::ConfigError::unless_empty(problems).map_err(refused)?;
 
     for dir in &settings.worker.job_types.of(name).grants.dirs {
         fs::create_dir_all(&dir.host).with_context(|| format!("cannot create `{}`", dir.host.display()))?;

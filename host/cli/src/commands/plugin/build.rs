@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use bytesize::ByteSize;
-use jobq_daemon::config::Settings;
+use jobq_config::Settings;
 use jobq_queue::Digest;
 use jobq_sandbox::Sandbox;
 use jobq_sandbox::plugins::Cache;

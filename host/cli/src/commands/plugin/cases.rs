@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use jobq_daemon::config::suggest;
+use jobq_config::suggest;
 use jobq_queue::{Payload, Signal};
 use serde::Deserialize;
 use serde::de::IgnoredAny;

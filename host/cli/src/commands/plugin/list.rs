@@ -1,10 +1,10 @@
 //! `jobq plugin list`: shows which plugin serves each job type.
 
+use jobq_config::Settings;
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::fleet::known_types::known_types;
 use jobq_daemon::api::fleet::plugins::{PluginFacts, PluginObject};
 use jobq_daemon::api::format::when;
-use jobq_daemon::config::Settings;
 use jobq_queue::{PluginReport, Timestamp, TypeStates};
 use jobq_sandbox::plugins::PluginTypes;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use jobq_daemon::config::Settings;
+use jobq_config::Settings;
 use jobq_sandbox::{Grants, Interface, Kind, Plugin};
 use serde::Serialize;
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use jobq_daemon::config::{Settings, suggest};
+use jobq_config::{Settings, suggest};
 use jobq_queue::JobType;
 use jobq_sandbox::plugins::{Cache, LoadFileError, PluginTypes, Version, load_file, stem};
 use jobq_sandbox::{EngineError, LoadOptions, Metering, Sandbox};

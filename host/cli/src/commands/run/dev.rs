@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use jobq_config::Settings;
 use jobq_daemon::Daemon;
-use jobq_daemon::config::Settings;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use comfy_table::Cell;
+use jobq_config::Settings;
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::status::count;
-use jobq_daemon::config::Settings;
 use jobq_daemon::{OptionsByType, options_by_type};
 use jobq_queue::{
     Activities, Activity, Daemon, Filter, JobSummary, Overview, Status, Store, StoreError, Timestamp, TypeOverview,
@@ -216,8 +216,7 @@ mod tests {
             NewJob::new(job_type, Payload::parse("1".to_owned(), 9).unwrap())
         };
         store.enqueue((0..50).map(job).collect()).await.unwrap();
-        let settings =
-            jobq_daemon::config::check("", "jobq.toml", std::path::Path::new(""), &Default::default()).unwrap();
+        let settings = jobq_config::check("", "jobq.toml", std::path::Path::new(""), &Default::default()).unwrap();
         let facts = Facts::read(&store, &settings).await.unwrap();
         for height in [1, 3, 10, 24, 200] {
             let lines = facts.lines(&settings, height);

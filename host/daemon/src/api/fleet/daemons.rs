@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use jobq_config::Settings;
 use jobq_queue::{Daemon, PluginReport, Store, StoreError, TenantName, Timestamp, TypePattern};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -10,7 +11,6 @@ use serde::Serialize;
 use super::settings::SettingsProblemObject;
 use crate::api::format::cell::cell;
 use crate::api::format::instant::Instant;
-use crate::config::Settings;
 
 /// The maximum number of job types that [`describe`] lists for one daemon.
 const LISTED_TYPES: usize = 8;

@@ -1,10 +1,10 @@
 //! Reports whether external workers are polling for the job types assigned to them.
 
+use jobq_config::Settings;
 use jobq_queue::{Daemon, ExternalWorker, PluginReport, Timestamp};
 
 use crate::api::format::cell::cell;
 use crate::api::format::when;
-use crate::config::Settings;
 
 /// Returns whether the type is configured for external workers.
 pub fn is_external(job_type: &str, settings: &Settings) -> bool {

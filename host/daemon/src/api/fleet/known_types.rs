@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use jobq_config::{Settings, suggest};
 use jobq_queue::{Daemon, JobType, Timestamp};
 use jobq_sandbox::plugins::{NotServed, PluginTypes};
 
@@ -9,7 +10,6 @@ use super::daemons::{Service, report_name};
 use super::external::{is_external, no_worker_warning};
 use crate::api::format::cell::cell;
 use crate::api::{Code, Failure};
-use crate::config::{Settings, suggest};
 
 /// The hint for a user who has no settings file.
 pub const NO_SETTINGS: &str = "run this in the queue's directory, or set `--config` or JOBQ_CONFIG";

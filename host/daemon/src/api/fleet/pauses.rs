@@ -1,5 +1,6 @@
 //! Pauses of job types, as JSON and as text.
 
+use jobq_config::{Settings, suggest};
 use jobq_queue::{JobType, Pause, PauseScope, Store, Timestamp, TypeSet, TypeStates};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -9,7 +10,6 @@ use crate::api::format::cell::cell;
 use crate::api::format::instant::Instant;
 use crate::api::format::when;
 use crate::api::{Code, Failure, RequestError};
-use crate::config::{Settings, suggest};
 
 /// The maximum number of characters in the reason that a user gives for a pause.
 const MAX_REASON: usize = 500;

@@ -1,5 +1,6 @@
 //! Plugins as JSON: what serves which type, in each daemon.
 
+use jobq_config::Settings;
 use jobq_queue::{Daemon, PluginReport, Store, StoreError, TypeStates};
 use jobq_sandbox::plugins::PluginTypes;
 use schemars::JsonSchema;
@@ -8,7 +9,6 @@ use serde::Serialize;
 use super::daemons;
 use super::external::is_external;
 use crate::api::format::instant::Instant;
-use crate::config::Settings;
 
 /// The state of a job type's plugin in one daemon. If no daemon is running, it is derived from the settings and the
 /// plugin directory.

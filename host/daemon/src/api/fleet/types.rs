@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
 
+use jobq_config::Settings;
 use jobq_queue::{Daemon, Status, Store, StoreError, Timestamp, TypeOverview, TypePattern, TypeStates, VersionRecord};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -13,7 +14,6 @@ use super::external::is_external;
 use super::known_types::unserved;
 use crate::api::format::instant::Instant;
 use crate::api::status::count;
-use crate::config::Settings;
 
 /// The output of `jobq status --types`.
 #[derive(Debug, Serialize)]

@@ -1,11 +1,11 @@
 //! Authorises the jobs of one request, after looking up the parents that they name.
 
+use jobq_config::Settings;
 use jobq_queue::{Inspector, NewJob, StoreError};
 use jobq_worker::authorization::{Caller, Denial, Facts, Parent, authorize};
 use thiserror::Error;
 
 use crate::api::{Code, Failure, RequestError};
-use crate::config::Settings;
 
 /// Why the jobs of a request weren't authorised.
 #[derive(Debug, Error)]

@@ -1,11 +1,11 @@
 //! Refuses new jobs before they fill the disk of a SQLite database, which needs room even to delete jobs.
 
 use bytesize::ByteSize;
+use jobq_config::Settings;
 use jobq_queue::{NewJob, Store};
 use jobq_worker::authorization::{Denial, DiskSpace};
 
 use crate::api::{Failure, RequestError};
-use crate::config::Settings;
 
 /// Checks that the database would still have room for `disk_reserve` after `jobs` have been added. Passes if the
 /// database's disk is unknown, as on PostgreSQL.

@@ -2,6 +2,7 @@
 
 use std::num::NonZeroU32;
 
+use jobq_config::Settings;
 use jobq_queue::{Edit, Edited, Group, Id, Payload, Priority, Store};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -11,7 +12,6 @@ use super::lookup::no_such_job;
 use super::new_job::{deserialize_some, due, timeout, usage};
 use super::waits::Suspension;
 use crate::api::{Code, Failure, RequestError};
-use crate::config::Settings;
 
 /// New values for a job. Omitted fields are left unchanged.
 #[derive(Debug, Default, Deserialize, JsonSchema)]

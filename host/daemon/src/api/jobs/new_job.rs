@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::fmt::Display;
 use std::time::Duration;
 
+use jobq_config::Settings;
 use jobq_queue::{Dependency, Due, Enqueued, Id, Inspector, NewJob, Priority};
 use jobq_worker::job_options;
 use jobq_worker::job_options::{JobOptionError, JobOptions, JobRequest};
@@ -15,7 +16,6 @@ use super::lookup::job_id;
 use crate::api::fleet::known_types::KnownTypes;
 use crate::api::format::parse;
 use crate::api::{Failure, RequestError};
-use crate::config::Settings;
 
 /// A job to be enqueued.
 #[derive(Debug, Default, Deserialize, JsonSchema)]

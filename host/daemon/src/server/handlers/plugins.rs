@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use jobq_config::Settings;
 use jobq_queue::VersionRecord;
 use jobq_worker::JobTypeOptions;
 use schemars::JsonSchema;
@@ -12,7 +13,6 @@ use serde::Serialize;
 
 use crate::api::fleet::plugins::{PluginFacts, PluginObject};
 use crate::api::format::instant::{Instant, millis};
-use crate::config::Settings;
 use crate::deployments::options_by_type;
 use crate::server::app::App;
 use crate::server::problem::Problem;

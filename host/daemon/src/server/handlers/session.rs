@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use jobq_config::Role;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::api::format::instant::Instant;
-use crate::config::Role;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;

@@ -6,6 +6,7 @@ pub(super) mod signature;
 
 use axum::http::Method;
 use axum::http::request::Parts;
+use jobq_config::{Role, Settings};
 use schemars::generate::{SchemaGenerator, SchemaSettings};
 use schemars::{JsonSchema, Schema};
 use serde_json::{Map, Value, json};
@@ -16,7 +17,6 @@ use super::problem::Problem;
 use super::request::admission::Policy;
 use super::request::job_filter::JobFilter;
 use crate::api::jobs::new_job::JobFields;
-use crate::config::{Role, Settings};
 
 /// The JSON pointer to the schema definitions in the OpenAPI document.
 const SCHEMAS: &str = "/components/schemas";

@@ -6,12 +6,12 @@ use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::header::{AUTHORIZATION, HeaderMap};
 use axum::http::request::Parts;
+use jobq_config::{AccessToken, Role, Settings};
 use jobq_queue::{Daemon, Digest, TenantName, Timestamp, TypePattern, TypeSet};
 use jobq_worker::authorization::Token;
 use subtle::ConstantTimeEq;
 
 use super::parameters::Parameters;
-use crate::config::{AccessToken, Role, Settings};
 use crate::server::problem::Problem;
 use crate::server::transport::peer::Peer;
 
@@ -209,10 +209,10 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::config::{self, Environment};
+    use jobq_config::Environment;
 
     fn settings(text: &str) -> Settings {
-        config::check(text, "jobq.toml", Path::new(""), &Environment::default()).unwrap()
+        jobq_config::check(text, "jobq.toml", Path::new(""), &Environment::default()).unwrap()
     }
 
     fn client(authorization: Option<&str>) -> Client {

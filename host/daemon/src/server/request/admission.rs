@@ -9,10 +9,10 @@ use axum::http::request::Parts;
 use axum::middleware::Next;
 use axum::response::Response;
 use futures_util::StreamExt as _;
+use jobq_config::{Role, Settings};
 
 use super::access::Client;
 use super::{body, uncancellable};
-use crate::config::{Role, Settings};
 use crate::server::app::App;
 use crate::server::limits::capacity::Lane;
 use crate::server::limits::quota::Permit;

@@ -9,11 +9,11 @@ use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderMap};
 use http_body::Body as _;
 use http_body_util::BodyExt as _;
+use jobq_config::Settings;
 use jobq_worker::JobTypes;
 use serde::de::DeserializeOwned;
 
 use super::access::Client;
-use crate::config::Settings;
 use crate::server::limits::capacity::Capacity;
 use crate::server::limits::quota::Permit;
 use crate::server::problem::Problem;

@@ -16,9 +16,9 @@ use axum::http::uri::Authority;
 use axum::http::{Method, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use jobq_config::Settings;
 
 use super::access::Client;
-use crate::config::Settings;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 

@@ -4,8 +4,8 @@ use std::fmt::Display;
 
 use axum::extract::{FromRequestParts, Query};
 use axum::http::request::Parts;
+use jobq_config::suggest;
 
-use crate::config::suggest;
 use crate::server::problem::Problem;
 
 /// The query parameters of a request, which the handler consumes by name.

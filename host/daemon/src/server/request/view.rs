@@ -1,5 +1,6 @@
 //! The queue as one client sees it. A job whose type the client's token doesn't cover appears not to exist.
 
+use jobq_config::Role;
 use jobq_queue::{Filter, Id, Inspector, JobSummary, JobTime, Order, Page, Position, Selected, Timestamp};
 
 use super::access::Client;
@@ -7,7 +8,6 @@ use super::job_filter::JobFilter;
 use crate::api::jobs::dead_groups::DeadGroups;
 use crate::api::jobs::job::Relative;
 use crate::api::jobs::lookup::{job_id, no_such_job};
-use crate::config::Role;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 

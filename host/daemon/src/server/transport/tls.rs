@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use jobq_config::TlsFiles;
 use jobq_queue::Timestamp;
 use thiserror::Error;
 use tokio_rustls::rustls::crypto::ring;
@@ -11,8 +12,6 @@ use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{self, InconsistentKeys, ServerConfig};
 use x509_cert::der::Decode;
-
-use crate::config::TlsFiles;
 
 /// Why a certificate or its key can't be used.
 #[derive(Debug, Error)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use jobq_daemon::config::Settings;
+use jobq_config::Settings;
 use jobq_sandbox::plugins::PluginTypes;
 
 use super::ecosystem::Ecosystem;

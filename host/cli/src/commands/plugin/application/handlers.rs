@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use jobq_daemon::config::Settings;
+use jobq_config::Settings;
 
 use super::ecosystem::Ecosystem;
 

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Context as _;
-use jobq_daemon::config::Settings;
+use jobq_config::Settings;
 
 pub(crate) use self::bundle::{Bundle, lock_staging};
 pub(crate) use self::ecosystem::Ecosystem;

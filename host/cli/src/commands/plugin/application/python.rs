@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use std::{env, fs};
 
 use anyhow::Context as _;
-use jobq_daemon::config::{Database, Settings};
+use jobq_config::{Database, Settings};
 
 use crate::commands::plugin::project::{python_with, template, unpack};
 

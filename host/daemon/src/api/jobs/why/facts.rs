@@ -3,6 +3,7 @@
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
+use jobq_config::Settings;
 use jobq_queue::policy::limits::Gate;
 use jobq_queue::{
     Daemon, Filter, Id, Job, JobSummary, Obstacle, Quota, Relative, SignalRecord, Status, StepRecord, Store,
@@ -14,7 +15,6 @@ use crate::api::RequestError;
 use crate::api::fleet::daemons;
 use crate::api::jobs::lookup::no_such_job;
 use crate::api::jobs::waits::Suspension;
-use crate::config::Settings;
 
 /// Counting the running jobs of a type stops at this number, to bound the cost of the query.
 const COUNTED: usize = 100_000;

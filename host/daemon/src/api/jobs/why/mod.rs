@@ -9,6 +9,7 @@ mod fleet_checks;
 mod job_checks;
 mod reason;
 
+use jobq_config::Settings;
 use jobq_queue::{Id, Store};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -20,7 +21,6 @@ use crate::api::RequestError;
 use crate::api::fleet::settings;
 use crate::api::format::enums::JobStatus;
 use crate::api::format::instant::Instant;
-use crate::config::Settings;
 
 /// An explanation of why a job isn't running.
 #[derive(Clone, Debug, Serialize, JsonSchema)]

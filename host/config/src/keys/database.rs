@@ -1,0 +1,66 @@
+//! `queue.database`: a SQLite file or a PostgreSQL server.
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+
+use jobq_queue::postgres::PostgresUrl;
+use serde_json::json;
+
+use crate::credentials::is_connection_string;
+use crate::kind;
+use crate::kind::Kind;
+
+const EXPECTED: &str = "the path of a SQLite file, such as \"jobq.db\"";
+
+/// Where the jobs are kept.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Database {
+    /// A SQLite file.
+    File(PathBuf),
+    /// A PostgreSQL database.
+    Postgres(PostgresUrl),
+}
+
+impl Database {
+    /// Returns the path of the SQLite file, or `None` for PostgreSQL.
+    pub fn file(&self) -> Option<&Path> {
+        match self {
+            Self::File(file) => Some(file),
+            Self::Postgres(_) => None,
+        }
+    }
+}
+
+impl fmt::Display for Database {
+    /// Omits the password.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::File(file) => file.display().fmt(f),
+            Self::Postgres(url) => url.fmt(f),
+        }
+    }
+}
+
+pub(crate) fn database(base: &Path) -> Kind<'_, Database> {
+    let path = kind::path(EXPECTED, base);
+    Kind::with_findings(json!({ "type": "string", "minLength": 1 }), move |setting, findings| {
+        let text = findings.take(setting.text(EXPECTED))?;
+        let (what, help) = match text {
+            _ if text.starts_with("postgres://") || text.starts_with("postgresql://") => {
+                let url = PostgresUrl::parse(text).map(Database::Postgres);
+                return findings
+                    .take(url.map_err(|error| setting.problem(&format!("cannot be used: {error}"), "this URL")));
+            }
+            ":memory:" => {
+                ("is not a file", "an in-memory queue could not be shared, and would be lost when the process exits")
+            }
+            _ if is_connection_string(text) => (
+                "is neither a path nor a PostgreSQL URL",
+                "write postgres://user@host/database, or a path; start it with ./ if it contains : or =",
+            ),
+            _ => return path.read(setting, findings).map(Database::File),
+        };
+        findings.problems.push(setting.problem(what, format!("expected {EXPECTED}")).with_help(help));
+        None
+    })
+}

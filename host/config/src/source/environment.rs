@@ -1,0 +1,183 @@
+//! `JOBQ_SECTION__KEY` variables: each sets one key. Other `JOBQ_*` variables are ignored.
+
+use std::fmt;
+
+use super::span::Span;
+use super::tree::{Shape, Table, from_variable};
+use super::user_dirs::UserDirs;
+use crate::problem::{Findings, Problem};
+use crate::suggest;
+
+/// The environment variables whose names start with `JOBQ_`, the user's directories, and the memory limit.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct Environment {
+    variables: Vec<(String, String)>,
+    pub(crate) user_dirs: UserDirs,
+    pub(crate) memory_limit: Option<u64>,
+}
+
+impl Environment {
+    /// Reads the variables of this process.
+    pub fn of_process() -> Self {
+        // Invalid UTF-8 is replaced with U+FFFD here. If such a value is used for a setting, `overlay` later reports it
+        // as a problem.
+        let variables: Self = std::env::vars_os()
+            .map(|(name, value)| (name.to_string_lossy().into_owned(), value.to_string_lossy().into_owned()))
+            .collect();
+        variables.with_user_dirs(UserDirs::of_process())
+    }
+
+    /// Sets the user's directories. Without them, no compiled code is cached.
+    #[must_use]
+    pub fn with_user_dirs(self, user_dirs: UserDirs) -> Self {
+        Self { user_dirs, ..self }
+    }
+
+    /// Sets the memory limit of the process's container, in bytes, which caps `concurrency = "auto"`.
+    #[must_use]
+    pub fn with_memory_limit(self, memory_limit: Option<u64>) -> Self {
+        Self { memory_limit, ..self }
+    }
+
+    /// Overrides the keys in `root` that the variables name. `sections` are the names of the valid top-level tables.
+    pub(crate) fn overlay(&self, root: &mut Table, sections: &[&str], findings: &mut Findings) {
+        for (name, value) in &self.variables {
+            let Some((section, key)) = name["JOBQ_".len()..].split_once("__") else { continue };
+            let (name_span, value) = from_variable(name, value);
+            let path = match path(root, sections, &section.to_lowercase(), key, &name_span) {
+                Ok(Some(path)) => path,
+                Ok(None) => {
+                    if let Some(note) = note_typo(name, sections, section, key) {
+                        findings.notes.push(note);
+                    }
+                    continue;
+                }
+                Err(problem) => {
+                    findings.problems.push(problem);
+                    continue;
+                }
+            };
+
+            if value.span.text().contains('\u{fffd}') {
+                let problem = Problem::new(format!("`{name}` is not UTF-8")).at(&value.span, "expected UTF-8");
+                findings.problems.push(problem);
+                continue;
+            }
+            let was_set = root.set(&path, &name_span, value);
+            if !was_set {
+                let problem = Problem::new("the variable does not name a key").at(&name_span, "no such setting");
+                findings.problems.push(problem);
+            }
+        }
+    }
+}
+
+/// Lists only the names, because a value may hold a password.
+impl fmt::Debug for Environment {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.variables.iter().map(|(name, _)| name)).finish()
+    }
+}
+
+impl FromIterator<(String, String)> for Environment {
+    fn from_iter<I: IntoIterator<Item = (String, String)>>(variables: I) -> Self {
+        let mut ours: Vec<_> = variables.into_iter().filter(|(name, _)| name.starts_with("JOBQ_")).collect();
+        ours.sort();
+        Self { variables: ours, ..Self::default() }
+    }
+}
+
+/// A section that consists of subtables with user-chosen names, such as `[jobs.NAME]`.
+#[derive(Clone, Copy)]
+struct NamedTables {
+    section: &'static str,
+    /// What each table configures, for messages, such as "job type".
+    what: &'static str,
+}
+
+const NAMED: [NamedTables; 4] = [
+    NamedTables { section: "jobs", what: "job type" },
+    NamedTables { section: "grants", what: "set of grants" },
+    NamedTables { section: "schedules", what: "schedule" },
+    NamedTables { section: "hooks", what: "hook" },
+];
+
+/// Returns the path of the key that the variable `JOBQ_SECTION__KEY` sets, such as `["worker", "lease"]`. Returns
+/// `None` if `section` isn't one of `sections`. `name` is the span of the variable's name, for problems.
+fn path(
+    root: &Table,
+    sections: &[&str],
+    section: &str,
+    key: &str,
+    name: &Span,
+) -> Result<Option<Vec<String>>, Problem> {
+    if let Some(kind) = NAMED.into_iter().find(|kind| kind.section == section) {
+        let (table, key) = named_table(kind, root, key, name)?;
+        return Ok(Some([vec![section.to_owned(), table], inner_path(key)].concat()));
+    }
+    if !sections.contains(&section) {
+        return Ok(None);
+    }
+    Ok(Some([vec![section.to_owned()], inner_path(key)].concat()))
+}
+
+/// Splits the end of a variable's name into keys: `BACKOFF__BASE` becomes `backoff.base`. The names after `ENV__` and
+/// `SECRETS__` keep their case.
+fn inner_path(key: &str) -> Vec<String> {
+    match key.split_once("__") {
+        Some((first, rest)) if first.eq_ignore_ascii_case("env") => vec!["env".to_owned(), rest.to_owned()],
+        Some((first, rest)) if first.eq_ignore_ascii_case("secrets") => match rest.rsplit_once("__") {
+            Some((name, key)) => vec!["secrets".to_owned(), name.to_owned(), key.to_lowercase()],
+            None => vec!["secrets".to_owned(), rest.to_owned()],
+        },
+        _ => key.split("__").map(str::to_lowercase).collect(),
+    }
+}
+
+/// Splits the end of a variable's name, such as `SEND_EMAIL__TIMEOUT`, into a table and a key. The table's name is
+/// returned as the settings file spells it, such as `send-email`.
+fn named_table<'a>(kind: NamedTables, root: &Table, text: &'a str, name: &Span) -> Result<(String, &'a str), Problem> {
+    let tables: Vec<&str> = match root.get(kind.section).map(|section| &section.value.shape) {
+        Some(Shape::Table(tables)) => tables.entries.iter().map(|entry| entry.key.as_str()).collect(),
+        _ => Vec::new(),
+    };
+    let key_of = |table: &str| text.get(table.len()..)?.strip_prefix("__");
+    let intended =
+        |table: &&str| key_of(table).is_some() && variable_name(&text[..table.len()]) == variable_name(table);
+    let found: Vec<&str> = tables.iter().copied().filter(intended).collect();
+    // A table's name may itself contain `__`, so the longest match wins.
+    let longest = found.iter().map(|table| table.len()).max();
+    match found.iter().filter(|table| Some(table.len()) == longest).collect::<Vec<_>>()[..] {
+        [table] => Ok((table.to_string(), key_of(table).unwrap_or_default())),
+        [] => Err(unknown_table(kind, text, &tables, name)),
+        _ => {
+            let message = format!("the variable could mean several {}s", kind.what);
+            Err(Problem::new(message).at(name, found.join(" or ")))
+        }
+    }
+}
+
+/// Returns a table's name as it is spelt in a variable: `send-email` becomes `SEND_EMAIL`.
+fn variable_name(table: &str) -> String {
+    table.to_uppercase().replace(['-', '.'], "_")
+}
+
+fn unknown_table(kind: NamedTables, text: &str, tables: &[&str], name: &Span) -> Problem {
+    let NamedTables { section, what } = kind;
+    let typed = text.rsplit_once("__").map_or(text, |(table, _)| table);
+    let start = format!("JOBQ_{}__", section.to_uppercase());
+    let label = match suggest::closest(typed, tables.iter().copied()) {
+        Some(near) => format!("did you mean {start}{}__...?", variable_name(near)),
+        None => format!("expected {start}NAME__KEY"),
+    };
+    Problem::new(format!("the variable does not name a {what} in the settings file"))
+        .at(name, label)
+        .with_help(format!("a variable can change a {what} only if the file has a [{section}.NAME] for it"))
+}
+
+/// Returns a note if the variable's section looks like a typo. This isn't an error, because the variable may belong to
+/// another program.
+fn note_typo(name: &str, sections: &[&str], section: &str, key: &str) -> Option<String> {
+    let near = suggest::closest(section, sections.iter().copied())?;
+    Some(format!("the variable {name} has no effect: did you mean JOBQ_{}__{key}?", near.to_uppercase()))
+}
