@@ -7,7 +7,7 @@ use super::sources;
 #[test]
 fn files_do_not_import_each_other_in_cycles() {
     let mut problems = Vec::new();
-    for name in ["queue", "sandbox", "worker", "config", "daemon", "cli"] {
+    for name in ["queue", "sandbox", "worker", "config", "hosting", "daemon", "cli"] {
         let mut files = sources(&format!("host/{name}/src"));
         // Like `#[cfg(test)]` modules, the simulation is test code.
         files.retain(|(path, _)| !path.starts_with("simulation/"));

@@ -25,7 +25,7 @@ fn the_tests_of_the_queue_do_not_compile_wasmtime() {
 fn every_build_shares_its_dependencies_with_cargo_test() {
     let all = packages(&["--workspace"], "normal,dev");
     let mut others = packages(&["--workspace"], "normal");
-    for name in ["jobq-queue", "jobq-sandbox", "jobq-worker", "jobq-config", "jobq-daemon", "jobq"] {
+    for name in ["jobq-queue", "jobq-sandbox", "jobq-worker", "jobq-config", "jobq-hosting", "jobq-daemon", "jobq"] {
         others.extend(packages(&["-p", name], "normal,dev"));
     }
     let name = |package: &String| package.rsplit_once(' ').map(|(name, _features)| name.to_owned());

@@ -287,7 +287,8 @@ fn out_of_range<T>(setting: &Setting<'_>, range: &RangeInclusive<T>, show: fn(&T
     setting.problem("is out of range", format!("expected {} to {}", show(range.start()), show(range.end())))
 }
 
-pub(crate) fn size_text(bytes: u64) -> String {
+/// Formats a number of bytes as the settings would write it, such as `64KiB`.
+pub fn size_text(bytes: u64) -> String {
     for (unit, name) in [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")] {
         if bytes > 0 && bytes.is_multiple_of(unit) {
             return format!("{}{name}", bytes / unit);

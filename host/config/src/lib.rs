@@ -24,7 +24,6 @@ mod setting;
 mod settings;
 mod source;
 pub mod suggest;
-mod within_ceiling;
 
 use std::path::Path;
 
@@ -38,14 +37,14 @@ pub use self::keys::secrets::SecretSource;
 pub use self::keys::secrets::is_variable;
 pub use self::keys::server::{AccessToken, Role, Server, TlsFiles};
 pub use self::keys::tables::DEFAULT_RETENTION;
-pub use self::problem::{ConfigError, Problem, RenderStyle, Scope, render};
+pub use self::kind::size_text;
+pub use self::problem::{ConfigError, Problem, RenderStyle, Scope, render, shown};
 pub use self::schema::{keys, schema};
 pub use self::settings::{Queue, Settings};
 pub use self::source::environment::Environment;
 pub use self::source::location::Location;
 pub use self::source::user_dirs::UserDirs;
 pub use self::source::written::Written;
-pub use self::within_ceiling::{Excess, ceiling_of_tenant, defaults_under, lower_to_ceiling, resolve_self};
 
 /// Loads and validates the settings. Environment variables override the file, which overrides the defaults. Each
 /// invalid setting is replaced with its default, and returned as a problem.

@@ -140,7 +140,7 @@ pub(crate) fn names_queue(key: &str) -> bool {
 }
 
 /// Makes user input safe to quote in a message: at most 60 characters, without passwords or control characters.
-pub(crate) fn shown(text: &str) -> String {
+pub fn shown(text: &str) -> String {
     redact(text).chars().take(60).map(|c| if c.is_control() { char::REPLACEMENT_CHARACTER } else { c }).collect()
 }
 

@@ -5,7 +5,6 @@
 
 pub mod api;
 mod daemon;
-mod deployments;
 #[cfg(feature = "otlp")]
 mod otlp;
 pub mod preflight;
@@ -13,7 +12,6 @@ mod reload;
 pub mod server;
 
 pub use self::daemon::{Daemon, DaemonOptions, StartError, open_queue, start_plugins};
-pub use self::deployments::{OptionsByType, SecretKeyError, SecretKeys, options_by_type};
 #[cfg(feature = "otlp")]
 pub use self::otlp::OtlpError;
 pub use self::reload::StartupSettings;

@@ -9,7 +9,7 @@ use jobq_daemon::api::format::cell::first_line;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job;
 use jobq_daemon::api::jobs::waits::Suspension;
-use jobq_daemon::{OptionsByType, options_by_type};
+use jobq_hosting::{OptionsByType, options_by_type};
 use jobq_queue::{
     Daemon, Filter, Id, Inspector, Job, JobSummary, JobTime, Order, Page, Resolved, Status, Store, Timestamp, Waiting,
 };

@@ -4,7 +4,7 @@ use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job::JobDetails;
 use jobq_daemon::api::jobs::lookup::job_id;
 use jobq_daemon::api::jobs::waits::Suspension;
-use jobq_daemon::{OptionsByType, options_by_type};
+use jobq_hosting::{OptionsByType, options_by_type};
 use jobq_queue::{Id, Job, Relatives, Status, Timestamp};
 
 use super::list;

@@ -49,7 +49,7 @@ pub(crate) fn read_deployed(section: &mut Section<'_, '_>, grants: &mut Grants) 
 }
 
 /// Returns `types` in the form of [`Grants::enqueue`].
-pub(crate) fn names(types: &TypeSet) -> BTreeSet<String> {
+fn names(types: &TypeSet) -> BTreeSet<String> {
     types.iter().map(ToString::to_string).collect()
 }
 

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_config::Settings;
+use jobq_hosting::Loader;
 use jobq_queue::{OpenMode, Store};
 use jobq_sandbox::Sandbox;
 use jobq_sandbox::plugins::Registry;
 use jobq_worker::Pool;
 use tokio::net::{TcpListener, TcpSocket};
 
-use crate::deployments::Loader;
 use crate::server::{Certificate, Server, Setup, Startup};
 
 /// The delay between attempts to start the server.

@@ -17,11 +17,11 @@ use tokio_util::task::AbortOnDropHandle;
 
 use self::http::Http;
 pub use self::start::{StartError, open_queue, start_plugins};
-use crate::deployments::{Loader, SecretKeys};
 #[cfg(feature = "otlp")]
 use crate::otlp::SpanExporter;
 use crate::reload::{Applied, Links, Reloader, StartupSettings, Update};
 use jobq_config::Settings;
+use jobq_hosting::{Loader, SecretKeys};
 
 /// The minimum time that shutdown allows for closing the database, even if the grace period is already over.
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(200);

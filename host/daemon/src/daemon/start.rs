@@ -4,14 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_config::Settings;
+use jobq_hosting::SecretKeyError;
 use jobq_queue::{OpenError, OpenMode, Store, StoreError};
 use jobq_sandbox::EngineError;
 use jobq_sandbox::plugins::{Approvals, Compiler, Registry};
 use jobq_worker::PluginHandlers;
 use thiserror::Error;
 use tokio::task::spawn_blocking;
-
-use crate::deployments::SecretKeyError;
 
 /// The delay between attempts to reach the database server.
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_config::Settings;
+use jobq_hosting::Loader;
 use jobq_queue::{Store, StoreError};
 use jobq_sandbox::plugins::{Registry, State};
 use jobq_worker::ServedTypes;
 use tokio::sync::watch;
 
 use crate::api::fleet::external::is_external;
-use crate::deployments::Loader;
 use crate::server::Startup;
 
 /// How often the check is repeated for changes that the registry doesn't announce, such as a pause.

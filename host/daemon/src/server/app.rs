@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jobq_config::Settings;
+use jobq_hosting::{Loader, TenantAdmin};
 use jobq_queue::{Counts, Overview, Status, Store, StoreError, TenantName};
 use jobq_sandbox::plugins::Registry;
 use jobq_worker::{DeploymentGate, ExternalWorkers, Failures, Health};
@@ -19,7 +20,6 @@ use super::limits::unsent::Unsent;
 use crate::api::jobs::change::Queue;
 use crate::api::jobs::dead_groups::DeadGroups;
 use crate::api::status::count;
-use crate::deployments::Loader;
 
 pub(crate) struct Setup {
     /// The store that the daemon's worker pool uses. Enqueueing through it wakes the pool immediately.
@@ -138,9 +138,9 @@ impl App {
         Queue { store: self.store.clone(), policies: Arc::new(self.settings().worker.job_types.policies()) }
     }
 
-    /// Reads the changes to the tenants that were made before this call, through any daemon.
-    pub(super) async fn refresh_tenants(&self) -> Result<(), StoreError> {
-        self.settings().worker.job_types.tenants.refresh(&*self.reads).await
+    /// Returns the tenants of the queue, under the current settings.
+    pub(super) fn tenants(&self) -> TenantAdmin<'_> {
+        TenantAdmin { store: &*self.store, reads: &*self.reads, settings: self.settings(), plugins: &self.plugins }
     }
 
     /// Returns the tenants that a write for these job types [requires](jobq_queue::requiring_tenants). `token` is the
@@ -158,15 +158,6 @@ impl App {
         let owners = types.into_iter().filter_map(|job_type| settings.worker.job_types.tenant_of(job_type));
         let names: BTreeSet<TenantName> = owners.map(|tenant| tenant.name.clone()).collect();
         names.into_iter().collect()
-    }
-
-    /// Describes a table or a plugin file that the operator has under the prefix of the tenant `name`.
-    pub(super) fn overlap(&self, name: &TenantName) -> Option<String> {
-        let own = match self.settings().worker.job_types.table_under(name) {
-            Some(table) => format!("jobq.toml has a table for `{table}`"),
-            None => format!("a plugin file serves `{}`", self.plugins.type_with_file_under(&format!("{name}."))?),
-        };
-        Some(format!("the name `{name}` overlaps the operator's job types: {own}"))
     }
 
     /// Returns the current settings. A later reload doesn't change the returned value.

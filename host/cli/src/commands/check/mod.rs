@@ -6,13 +6,13 @@ pub(crate) mod requirements;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jobq_config::{Database, Problem, RenderStyle, Settings, Written};
-use jobq_daemon::SecretKeys;
 use jobq_daemon::api::fleet::external::is_external;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::schedules;
 use jobq_daemon::preflight::{
     HELP_WITH_PLUGIN, Unserved, may_be_served, missing_directories, unserved, unused_plugins,
 };
+use jobq_hosting::SecretKeys;
 use jobq_queue::{OpenMode, ScheduleSpec, Timestamp};
 use jobq_sandbox::plugins::{Cache, PluginTypes, Source, Version, load_file, pin_refusal};
 use jobq_sandbox::{Kind, Plugin};

@@ -6,7 +6,8 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use jobq_config::{CEILING_KEYS, ConfigError, Settings};
-use jobq_daemon::api::deployments::{CodeLanguage, DeploymentFields};
+use jobq_daemon::api::deployments::DeploymentFields;
+use jobq_hosting::CodeLanguage;
 use jobq_queue::{Digest, JobType, ScheduleSpec};
 use jobq_sandbox::plugins::{PluginTypes, extension_of, pin_refusal, stem};
 use serde_json::value::{RawValue, to_raw_value};

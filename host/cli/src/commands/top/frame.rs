@@ -8,7 +8,7 @@ use jobq_config::Settings;
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::status::count;
-use jobq_daemon::{OptionsByType, options_by_type};
+use jobq_hosting::{OptionsByType, options_by_type};
 use jobq_queue::{
     Activities, Activity, Daemon, Filter, JobSummary, Overview, Status, Store, StoreError, Timestamp, TypeOverview,
     TypeStates, summary,

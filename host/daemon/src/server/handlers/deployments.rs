@@ -9,15 +9,13 @@ use axum::http::header::{ETAG, HeaderMap, HeaderValue};
 use axum::response::NoContent;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use jobq_hosting::{DeployError, Draft, DraftCode, DraftSecrets, Outcome, Precondition};
 use jobq_queue::{Deployment, Digest, JobType, TypePattern, requiring_tenants};
 use jobq_worker::authorization::Denial;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::api::deployments::{DeploymentFields, DeploymentObject, VersionObject};
-use crate::deployments::DeployError;
-use crate::deployments::code::DraftCode;
-use crate::deployments::deploy::{Draft, DraftSecrets, Outcome, Precondition};
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
@@ -172,7 +170,7 @@ async fn store(
     is_dry_run: bool,
 ) -> Result<Outcome, DeployError> {
     // The type's tenant may have just signed up, or changed its plan, through another daemon.
-    app.refresh_tenants().await?;
+    app.tenants().refresh().await?;
     let tenants = app.tenants_of(client.name(), [job_type.as_str()]);
     requiring_tenants(tenants, app.deployments.deploy(job_type, draft, precondition, is_dry_run)).await
 }

@@ -57,7 +57,7 @@ impl Facts {
             daemons: daemons::running(&**reads).await?,
             deployed: deployed.iter().map(|version| version.job_type.to_string()).collect(),
             loads: app.plugins.loads(),
-            discards: app.deployments.sandbox.discards(),
+            discards: app.deployments.sandbox().discards(),
             // Use the store that writes, because only it has write statistics.
             storage: app.store.storage().await?,
             is_failing: app.health.failure().is_some(),

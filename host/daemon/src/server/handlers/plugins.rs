@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use jobq_config::Settings;
+use jobq_hosting::options_by_type;
 use jobq_queue::VersionRecord;
 use jobq_worker::JobTypeOptions;
 use schemars::JsonSchema;
@@ -13,7 +14,6 @@ use serde::Serialize;
 
 use crate::api::fleet::plugins::{PluginFacts, PluginObject};
 use crate::api::format::instant::{Instant, millis};
-use crate::deployments::options_by_type;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;

@@ -6,12 +6,11 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::NoContent;
-use jobq_queue::{NewTenant, StoreError, Tenant, TenantCreation, TenantName, TenantUpdate};
-use jobq_worker::Suspension;
+use jobq_hosting::TenantError;
+use jobq_queue::{NewTenant, Tenant, TenantName, TenantUpdate};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::api::format::cell::cell;
 use crate::api::format::instant::Instant;
 use crate::api::token;
 use crate::server::app::App;
@@ -74,7 +73,7 @@ pub(crate) async fn list(
     let limit = parameters.page_size(MAX_PAGE_SIZE)?.unwrap_or(DEFAULT_PAGE_SIZE);
     parameters.end()?;
 
-    app.refresh_tenants().await?;
+    app.tenants().refresh().await?;
     let found = app.settings().worker.job_types.tenants.page(&cursor, limit + 1);
     let next = if found.len() > limit { Some(found[limit - 1].name.to_string()) } else { None };
     let tenants = found.iter().take(limit).map(|tenant| describe(&app, tenant, None)).collect();
@@ -88,8 +87,7 @@ pub(crate) async fn one(
     Path(name): Path<String>,
 ) -> Result<Json<TenantObject>, Problem> {
     let name = parse_name(&client, &name)?;
-    app.refresh_tenants().await?;
-    let tenant = app.settings().worker.job_types.tenants.get(name.as_str()).ok_or_else(|| no_such_tenant(&name))?;
+    let tenant = app.tenants().find(&name).await?.ok_or(TenantError::NotFound(name))?;
     Ok(Json(describe(&app, &tenant, None)))
 }
 
@@ -101,14 +99,16 @@ pub(crate) async fn put(
     JsonBody(TenantFields { plan, suspended }): JsonBody<TenantFields>,
 ) -> Result<Created<TenantObject>, Problem> {
     let name = parse_name(&client, &name)?;
-    if let Some(plan) = &plan {
-        require_plan(&app, plan)?;
-        if let Some(object) = create(&app, &name, plan, suspended.unwrap_or(false)).await? {
-            return Ok(Created { is_new: true, object });
+    if let Some(plan) = plan.clone() {
+        let (token, digest) = token::generate()?;
+        let new = NewTenant { name: name.clone(), plan, token: digest, is_suspended: suspended.unwrap_or(false) };
+        if let Some(tenant) = app.tenants().sign_up(new).await? {
+            return Ok(Created { is_new: true, object: describe(&app, &tenant, Some(token)) });
         }
     }
 
-    let tenant = change(&app, &name, TenantUpdate { plan, is_suspended: suspended, ..TenantUpdate::default() }).await?;
+    let change = TenantUpdate { plan, is_suspended: suspended, ..TenantUpdate::default() };
+    let tenant = app.tenants().change(&name, change).await?;
     let state = if tenant.is_suspended { "suspended" } else { "active" };
     tracing::info!("the tenant `{name}` is {state}, with the plan `{}`", tenant.plan);
     Ok(Created { is_new: false, object: describe(&app, &tenant, None) })
@@ -122,7 +122,7 @@ pub(crate) async fn rotate_token(
 ) -> Result<Json<TenantObject>, Problem> {
     let name = parse_name(&client, &name)?;
     let (token, digest) = token::generate()?;
-    let tenant = change(&app, &name, TenantUpdate { token: Some(digest), ..TenantUpdate::default() }).await?;
+    let tenant = app.tenants().change(&name, TenantUpdate { token: Some(digest), ..TenantUpdate::default() }).await?;
     tracing::info!("the tenant `{name}` has a new token");
     Ok(Json(describe(&app, &tenant, Some(token))))
 }
@@ -134,85 +134,17 @@ pub(crate) async fn erase(
     Path(name): Path<String>,
 ) -> Result<NoContent, Problem> {
     let name = parse_name(&client, &name)?;
-    // The erasure would take the operator's own jobs with it.
-    if let Some(overlap) = app.overlap(&name) {
-        return Err(Problem::name_overlap(overlap).hint("remove that type before you erase the tenant"));
-    }
-    update(&app, &name, TenantUpdate { begins_erasure: true, ..TenantUpdate::default() }).await?;
-
-    match app.store.finish_erasure(name.clone()).await {
-        Err(StoreError::Refused(reason)) => {
-            let detail = format!("the database refuses to delete a job of the tenant `{name}`: {reason}");
-            let problem = Problem::new(StatusCode::CONFLICT, "wrong_state", detail);
-            return Err(problem.hint("remove the rows that refer to its jobs; the erasure then continues by itself"));
-        }
-        finished => finished?,
-    }
-    app.refresh_tenants().await?;
-    tracing::info!("the tenant `{name}` has been erased");
+    app.tenants().erase(&name).await?;
     Ok(NoContent)
 }
 
-/// Creates a tenant, or returns `None` if it exists.
-async fn create(app: &App, name: &TenantName, plan: &str, is_suspended: bool) -> Result<Option<TenantObject>, Problem> {
-    app.refresh_tenants().await?;
-    if app.settings().worker.job_types.tenants.get(name.as_str()).is_some() {
-        return Ok(None);
-    }
-    if let Some(overlap) = app.overlap(name) {
-        return Err(Problem::name_overlap(overlap).hint("choose another name"));
-    }
-
-    let (token, digest) = token::generate()?;
-    let new = NewTenant { name: name.clone(), plan: plan.to_owned(), token: digest, is_suspended };
-    match app.store.create_tenant(new).await? {
-        TenantCreation::Created(tenant) => {
-            publish(app).await;
-            tracing::info!("the tenant `{name}` has signed up, with the plan `{plan}`");
-            Ok(Some(describe(app, &tenant, Some(token))))
-        }
-        TenantCreation::Exists => Ok(None),
-        TenantCreation::Overlaps => {
-            let types = name.types();
-            let detail = format!("the name `{name}` overlaps the operator's job types: the queue has used `{types}`");
-            Err(Problem::name_overlap(detail).hint("choose another name"))
-        }
-    }
-}
-
-/// Like [`update`], but refuses a tenant that is being erased.
-async fn change(app: &App, name: &TenantName, change: TenantUpdate) -> Result<Tenant, Problem> {
-    let tenant = update(app, name, change).await?;
-    if tenant.is_erasing {
-        let problem = Problem::new(StatusCode::CONFLICT, "wrong_state", Suspension::Erasing(tenant.name).to_string());
-        return Err(problem.hint("the name is free again once that has finished"));
-    }
-    Ok(tenant)
-}
-
-async fn update(app: &App, name: &TenantName, update: TenantUpdate) -> Result<Tenant, Problem> {
-    let tenant = app.store.update_tenant(name.clone(), update).await?.ok_or_else(|| no_such_tenant(name))?;
-    publish(app).await;
-    Ok(tenant)
-}
-
-/// Puts a stored change into effect in this daemon before the client hears of it. If that fails, the client must still
-/// get its token, and the daemon catches up like any other.
-async fn publish(app: &App) {
-    _ = app.refresh_tenants().await;
-}
-
 fn describe(app: &App, tenant: &Tenant, token: Option<String>) -> TenantObject {
-    let problem = match app.settings().worker.job_types.suspension(tenant) {
-        Some(no_plan @ Suspension::NoPlan(..)) => Some(no_plan.with_remedy()),
-        _ => app.overlap(&tenant.name),
-    };
     TenantObject {
         name: tenant.name.to_string(),
         plan: tenant.plan.clone(),
         suspended: tenant.is_suspended,
         erasing: tenant.is_erasing,
-        problem,
+        problem: app.tenants().problem(tenant),
         created_at: Instant(tenant.created_at),
         token,
     }
@@ -232,21 +164,26 @@ fn require_token(client: &Client) -> Result<(), Problem> {
     Ok(())
 }
 
-fn require_plan(app: &App, plan: &str) -> Result<(), Problem> {
-    let settings = app.settings();
-    let plans = &settings.worker.job_types.plans;
-    if plans.contains_key(plan) {
-        return Ok(());
+impl From<TenantError> for Problem {
+    fn from(error: TenantError) -> Self {
+        let detail = error.to_string();
+        match error {
+            TenantError::NotFound(_) => Self::not_found(detail),
+            TenantError::NoPlan { plans, .. } if plans.is_empty() => {
+                Self::bad_request(detail).hint("add a table such as [plans.free] to jobq.toml")
+            }
+            TenantError::NoPlan { plans, .. } => {
+                Self::bad_request(detail).hint(format!("the plans in jobq.toml are {}", plans.join(", ")))
+            }
+            TenantError::NameTaken(_) => Self::name_overlap(detail).hint("choose another name"),
+            TenantError::HasOperatorTypes(_) => {
+                Self::name_overlap(detail).hint("remove that type before you erase the tenant")
+            }
+            TenantError::Erasing(_) => Self::new(StatusCode::CONFLICT, "wrong_state", detail)
+                .hint("the name is free again once that has finished"),
+            TenantError::Undeletable(..) => Self::new(StatusCode::CONFLICT, "wrong_state", detail)
+                .hint("remove the rows that refer to its jobs; the erasure then continues by itself"),
+            TenantError::Store(error) => error.into(),
+        }
     }
-    let names: Vec<&str> = plans.keys().map(String::as_str).collect();
-    let hint = if names.is_empty() {
-        "add a table such as [plans.free] to jobq.toml".to_owned()
-    } else {
-        format!("the plans in jobq.toml are {}", names.join(", "))
-    };
-    Err(Problem::bad_request(format!("there is no plan `{}`", cell(plan, 64))).hint(hint))
-}
-
-fn no_such_tenant(name: &TenantName) -> Problem {
-    Problem::not_found(format!("there is no tenant `{name}`"))
 }

@@ -10,10 +10,10 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponseParts, NoContent};
+use jobq_hosting::Precondition;
 use schemars::JsonSchema;
 
 use super::Operation;
-use crate::deployments::deploy::Precondition;
 use crate::server::paged::Paged;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;

@@ -53,7 +53,7 @@ pub(crate) async fn admit(
 ) -> Result<Response, Problem> {
     policy.authorize(&client)?;
     if let Some(tenant) = client.tenant()
-        && app.overlap(&tenant).is_some()
+        && app.tenants().overlap(&tenant).is_some()
     {
         let problem = Problem::name_overlap(format!("the name `{tenant}` overlaps the operator's job types"));
         return Err(problem.hint(format!("the operator finds the cause with `GET /v1/tenants/{tenant}`")));

@@ -62,7 +62,7 @@ async fn identify(app: &App, head: &Parts, settings: &Settings) -> Result<Client
     if client != Client::Anonymous || !may_be_tenant {
         return Ok(client);
     }
-    app.refresh_tenants().await?;
+    app.tenants().refresh().await?;
     Ok(Client::of(&head.headers, head.extensions.get(), settings))
 }
 

@@ -3,8 +3,8 @@
 use axum::extract::FromRequestParts;
 use axum::http::header::{HeaderMap, HeaderName, IF_MATCH, IF_NONE_MATCH};
 use axum::http::request::Parts;
+use jobq_hosting::Precondition;
 
-use crate::deployments::deploy::Precondition;
 use crate::server::problem::Problem;
 
 impl<S: Sync> FromRequestParts<S> for Precondition {

@@ -20,21 +20,22 @@ use super::code::{Code, DraftCode};
 use super::error::DeployError;
 use super::loader::{Loader, Purpose, Resolved, ceiling};
 use super::secrets::{Opened, SecretValues};
-use crate::api::fleet::daemons;
 
 /// How often a request starts over because another one has deployed the same type.
 const MAX_TRIES: usize = 10;
 
 /// A new version, as a request describes it.
-pub(crate) struct Draft {
-    pub(crate) code: DraftCode,
+pub struct Draft {
+    /// Its code.
+    pub code: DraftCode,
     /// `None` keeps the newest version's settings.
-    pub(crate) settings: Option<Map<String, Value>>,
-    pub(crate) secrets: DraftSecrets,
+    pub settings: Option<Map<String, Value>>,
+    /// Its secrets.
+    pub secrets: DraftSecrets,
 }
 
 /// Where the secrets of a new version come from.
-pub(crate) enum DraftSecrets {
+pub enum DraftSecrets {
     /// Those of the newest version are kept.
     Keep,
     /// The `secrets` of the request.
@@ -45,11 +46,11 @@ pub(crate) enum DraftSecrets {
 
 /// What a request expects of the type's newest version (RFC 9110, section 13.1).
 #[derive(Debug, Default)]
-pub(crate) struct Precondition {
+pub struct Precondition {
     /// The type must be deployed, and one of these must be `*` or the version's digest.
-    pub(crate) if_match: Option<Vec<String>>,
+    pub if_match: Option<Vec<String>>,
     /// If the type is deployed, none of these may be `*` or the version's digest.
-    pub(crate) if_none_match: Vec<String>,
+    pub if_none_match: Vec<String>,
 }
 
 impl Precondition {
@@ -65,13 +66,13 @@ impl Precondition {
 }
 
 /// The result of a deployment.
-pub(crate) struct Outcome {
+pub struct Outcome {
     /// The type's newest version or, after a dry run, what it would be.
-    pub(crate) deployment: Deployment,
+    pub deployment: Deployment,
     /// What differs from the previous version, such as `code` or `secrets.API_KEY`.
-    pub(crate) changes: Vec<String>,
+    pub changes: Vec<String>,
     /// Whether the type wasn't deployed before.
-    pub(crate) is_new: bool,
+    pub is_new: bool,
 }
 
 /// A version that has passed every check.
@@ -83,7 +84,11 @@ struct Checked {
 
 impl Loader {
     /// Makes `draft` the newest version of `job_type`, unless it already is. A dry run stores nothing.
-    pub(crate) async fn deploy(
+    ///
+    /// # Errors
+    ///
+    /// Fails if the draft is invalid, exceeds its ceiling or doesn't load. Nothing is stored then.
+    pub async fn deploy(
         &self,
         job_type: &JobType,
         draft: &Draft,
@@ -135,7 +140,11 @@ impl Loader {
     }
 
     /// Returns a draft with the code, the settings and the secrets of a stored version.
-    pub(crate) async fn draft_of(&self, job_type: &JobType, number: u64) -> Result<Draft, DeployError> {
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DeployError::NoVersion`], or the store's error.
+    pub async fn draft_of(&self, job_type: &JobType, number: u64) -> Result<Draft, DeployError> {
         let versions = self.store.deployments(job_type.clone()).await?;
         let found = versions.into_iter().find(|deployment| deployment.version.number == number);
         let deployment = found.ok_or_else(|| DeployError::NoVersion(job_type.clone(), number))?;
@@ -148,7 +157,11 @@ impl Loader {
     }
 
     /// Deletes every version of a type.
-    pub(crate) async fn undeploy(&self, job_type: &JobType, precondition: &Precondition) -> Result<(), DeployError> {
+    ///
+    /// # Errors
+    ///
+    /// Fails if the type isn't deployed, or the precondition doesn't hold.
+    pub async fn undeploy(&self, job_type: &JobType, precondition: &Precondition) -> Result<(), DeployError> {
         for _ in 0..MAX_TRIES {
             let newest = self.store.deployed_versions(job_type.clone()).await?.first().map(|version| version.digest);
             precondition.check(job_type, newest)?;
@@ -226,7 +239,8 @@ impl Loader {
     }
 
     async fn check_has_no_file(&self, job_type: &JobType) -> Result<(), DeployError> {
-        let running = daemons::running(&*self.store).await?;
+        let mut running = self.store.daemons().await?;
+        running.retain(|daemon| daemon.is_running(self.store.now()));
         let is_file =
             |report: &PluginReport| report.job_type == job_type.as_str() && report.file != PluginReport::DEPLOYED;
         if self.has_file(job_type.as_str()) || running.iter().flat_map(|daemon| &daemon.plugins).any(is_file) {

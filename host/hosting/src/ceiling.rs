@@ -3,15 +3,14 @@
 //! A new deployment is refused if it exceeds the ceiling. A stored one is lowered to it, because the ceiling may have
 //! been tightened since. Both use [`lower_to_ceiling`], so they can't disagree.
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::time::Duration;
 
+use jobq_config::size_text;
 use jobq_queue::{Quota, Rate, RetryPolicy, TenantName, TypePattern, TypeSet};
 use jobq_sandbox::{Grants, Limits};
 use jobq_worker::{FollowUpLimits, JobTypeOptions};
-
-use super::keys::grants::names;
-use super::kind::size_text;
 
 /// A setting that asks for more than the ceiling allows.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,7 +25,7 @@ pub struct Excess {
 
 /// Returns the options of a deployment that has no settings. Its limits are those of `default`, the options of an
 /// ordinary type, capped by `ceiling`. Everything else is the ceiling's.
-pub fn defaults_under(ceiling: &JobTypeOptions, default: &JobTypeOptions) -> JobTypeOptions {
+pub(crate) fn defaults_under(ceiling: &JobTypeOptions, default: &JobTypeOptions) -> JobTypeOptions {
     let mut options = JobTypeOptions {
         limits: Limits { disk_reserve: ceiling.limits.disk_reserve, ..default.limits.clone() },
         policy: RetryPolicy { max_attempts: default.policy.max_attempts, ..ceiling.policy.clone() },
@@ -42,7 +41,7 @@ pub fn defaults_under(ceiling: &JobTypeOptions, default: &JobTypeOptions) -> Job
 }
 
 /// Returns the ceiling that `plan` sets for each type of `tenant`.
-pub fn ceiling_of_tenant(plan: &JobTypeOptions, tenant: &TenantName) -> JobTypeOptions {
+pub(crate) fn ceiling_of_tenant(plan: &JobTypeOptions, tenant: &TenantName) -> JobTypeOptions {
     let mut ceiling = plan.clone();
     resolve_self(&mut ceiling, tenant);
     // Claims apply these limits to all of the tenant's types together, whatever limits each type has.
@@ -51,7 +50,7 @@ pub fn ceiling_of_tenant(plan: &JobTypeOptions, tenant: &TenantName) -> JobTypeO
 }
 
 /// Replaces the prefix `self.` with that of `tenant`, in the job types that `options` grant.
-pub fn resolve_self(options: &mut JobTypeOptions, tenant: &TenantName) {
+pub(crate) fn resolve_self(options: &mut JobTypeOptions, tenant: &TenantName) {
     let resolve = |name: &str| match name.strip_prefix("self.") {
         Some(rest) => TypePattern::parse(&format!("{tenant}.{rest}")).ok(),
         None => TypePattern::parse(name).ok(),
@@ -61,7 +60,7 @@ pub fn resolve_self(options: &mut JobTypeOptions, tenant: &TenantName) {
 }
 
 /// Lowers the limits and narrows the grants in `asked` to those of `ceiling`, and returns what had to be changed.
-pub fn lower_to_ceiling(asked: &mut JobTypeOptions, ceiling: &JobTypeOptions) -> Vec<Excess> {
+pub(crate) fn lower_to_ceiling(asked: &mut JobTypeOptions, ceiling: &JobTypeOptions) -> Vec<Excess> {
     // The patterns here and below name every field, so that a new setting doesn't compile until it has a rule.
     let JobTypeOptions {
         limits,
@@ -226,6 +225,10 @@ fn is_faster(rate: Rate, other: Rate) -> bool {
 
 fn type_set<'n>(names: impl Iterator<Item = &'n String>) -> TypeSet {
     names.filter_map(|name| TypePattern::parse(name).ok()).collect()
+}
+
+fn names(types: &TypeSet) -> BTreeSet<String> {
+    types.iter().map(ToString::to_string).collect()
 }
 
 fn only(allowed: impl IntoIterator<Item = impl Display>) -> String {

@@ -1,62 +1,102 @@
 //! Why a deployment is refused.
 
 use bytesize::ByteSize;
-use jobq_config::Excess;
 use jobq_queue::{JobType, StoreError, TypePattern};
 use jobq_sandbox::plugins::LoadFileError;
 use jobq_sandbox::{LoadError, ScriptError};
 use jobq_worker::Suspension;
 use thiserror::Error;
 
+use crate::ceiling::Excess;
+
 /// Why a deployment is refused. No message names another pattern than the type's own, or quotes a secret.
 #[derive(Debug, Error)]
-pub(crate) enum DeployError {
+pub enum DeployError {
     /// The request is malformed.
     #[error("{0}")]
     Invalid(String),
+    /// No pattern or plan applies to the type.
     #[error("no ceiling in the daemon's settings matches `{0}`, so it cannot be deployed")]
     NoCeiling(JobType),
+    /// The type's tenant is suspended.
     #[error(transparent)]
     Suspended(Suspension),
+    /// The code is WebAssembly, which the plan doesn't allow.
     #[error("the tenant's plan allows only scripts, not WebAssembly")]
     NoWasm,
+    /// The settings of the type's ceiling were rejected.
     #[error("the ceiling for `{0}` has a mistake, so its types are out of service")]
     OutOfService(TypePattern),
+    /// A limit is above what the sandbox was created for.
     #[error(
         "the ceiling's `{key}` takes effect only after the daemon restarts; until then, set `settings.{key}` to at \
          most {max}"
     )]
-    NeedsRestart { key: &'static str, max: String },
+    NeedsRestart {
+        /// The name of the limit.
+        key: &'static str,
+        /// The most that the sandbox allows.
+        max: String,
+    },
+    /// A file or a table serves the type.
     #[error("`{0}` has a plugin file or a `[jobs.NAME]` table on a daemon, so it cannot be deployed")]
     FromFile(JobType),
+    /// The settings have a key that only the operator may set.
     #[error("`settings.{0}` can only be set by the operator, in jobq.toml")]
     Reserved(&'static str),
+    /// A setting asks for more than the ceiling allows.
     #[error(
         "`settings.{}` asks for {}, but the ceiling for `{pattern}` allows {}", excess.key, excess.asked, excess.bound
     )]
-    OverCeiling { pattern: TypePattern, excess: Excess },
+    OverCeiling {
+        /// The ceiling's pattern.
+        pattern: TypePattern,
+        /// The first setting that exceeds it.
+        excess: Excess,
+    },
+    /// The code exceeds `max_code`.
     #[error("the code has {len} bytes, but `max_code` for `{pattern}` allows at most {max}")]
-    TooLarge { pattern: TypePattern, len: usize, max: usize },
+    TooLarge {
+        /// The ceiling's pattern.
+        pattern: TypePattern,
+        /// The size of the code, in bytes.
+        len: usize,
+        /// The value of `max_code`, in bytes.
+        max: usize,
+    },
+    /// A new type would exceed `max_types`.
     #[error(
         "there is no room for another type: `max_types` allows {max} types of `{pattern}`, including deleted ones that \
          have waiting jobs or are paused"
     )]
-    TooManyTypes { pattern: TypePattern, max: u64 },
+    TooManyTypes {
+        /// The ceiling's pattern.
+        pattern: TypePattern,
+        /// The value of `max_types`.
+        max: u64,
+    },
+    /// The deployment has secrets, and the daemon has no key.
     #[error("this daemon has no key for secrets, because JOBQ_SECRET_KEY is not set")]
     NoSecretKey,
+    /// None of the daemon's keys opens the stored secrets.
     #[error("the stored secrets were encrypted with a key that is not in this daemon's JOBQ_SECRET_KEY")]
     WrongSecretKey,
     /// The code doesn't load. The message names the line.
     #[error("{0}")]
     Unloadable(String),
+    /// The type has no stored version.
     #[error("`{0}` is not deployed")]
     NotDeployed(JobType),
+    /// The type has no version with this number.
     #[error("`{0}` has no version {1}")]
     NoVersion(JobType, u64),
+    /// The request's [`Precondition`](crate::Precondition) doesn't hold.
     #[error("the newest version of `{0}` is not the one that the request expects")]
     PreconditionFailed(JobType),
+    /// Other requests kept deploying the type first.
     #[error("`{0}` is being changed by concurrent requests; try again")]
     Contended(JobType),
+    /// The queue failed.
     #[error(transparent)]
     Store(#[from] StoreError),
 }

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use jobq_config::is_variable;
+use jobq_config::{is_variable, shown};
 use jobq_queue::{DeploymentSpec, JobType};
 use jobq_sandbox::{MAX_SECRET_LEN, MIN_SECRET_LEN, Secret, Secrets};
 use serde_json::value::RawValue;
 
 use super::error::DeployError;
 use super::secret_keys::SecretKeys;
-use crate::api::format::cell::cell;
 
 /// The most secrets of one deployment. Each has to be searched for in everything that the handler prints.
 const MAX_SECRETS: usize = 64;
@@ -123,7 +122,7 @@ fn check_name(name: &str) -> Result<(), DeployError> {
     Err(DeployError::Invalid(format!(
         "`{}` is not a name for a secret: expected up to {MAX_NAME_LEN} letters, digits and _, not starting with a \
          digit or JOBQ_",
-        cell(name, 64)
+        shown(name)
     )))
 }
 

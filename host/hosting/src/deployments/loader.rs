@@ -6,9 +6,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
 use bytesize::ByteSize;
-use jobq_config::{
-    DeployedSettings, Excess, Settings, ceiling_of_tenant, defaults_under, lower_to_ceiling, resolve_self,
-};
+use jobq_config::{DeployedSettings, Settings};
 use jobq_queue::{Deployment, DeploymentSpec, JobType, Store, Tenant, TypePattern};
 use jobq_sandbox::plugins::{Registry, TypeOptions, Upload, UploadLoader, Version};
 use jobq_sandbox::{Sandbox, UnknownImports, Variables};
@@ -18,16 +16,17 @@ use tokio::sync::Semaphore;
 
 use super::cache::{Input, LoadedHandlers};
 use super::error::DeployError;
+use super::language::CodeLanguage;
 use super::secret_keys::SecretKeys;
 use super::secrets::{Opened, SecretValues};
-use crate::api::deployments::CodeLanguage;
+use crate::ceiling::{Excess, ceiling_of_tenant, defaults_under, lower_to_ceiling, resolve_self};
 
-/// Loads the deployments of one daemon.
-pub(crate) struct Loader {
+/// Checks, stores and loads the deployments of one daemon.
+pub struct Loader {
     pub(super) store: Arc<dyn Store>,
     pub(super) keys: SecretKeys,
     pub(super) settings: ArcSwap<Settings>,
-    pub(crate) sandbox: Arc<Sandbox>,
+    pub(super) sandbox: Arc<Sandbox>,
     registry: Arc<Registry>,
     uploads: UploadLoader,
     loaded: Mutex<LoadedHandlers>,
@@ -158,7 +157,8 @@ impl Resolved {
 }
 
 impl Loader {
-    pub(crate) fn new(
+    /// Creates a loader whose handlers run in `sandbox`. A type that has a file in `registry` can't be deployed.
+    pub fn new(
         store: Arc<dyn Store>,
         keys: SecretKeys,
         settings: Settings,
@@ -181,21 +181,27 @@ impl Loader {
     }
 
     /// Returns the settings in effect.
-    pub(crate) fn settings(&self) -> Arc<Settings> {
+    pub fn settings(&self) -> Arc<Settings> {
         self.settings.load_full()
     }
 
-    pub(crate) const fn keys(&self) -> &SecretKeys {
+    /// Returns the sandbox that the handlers run in.
+    pub fn sandbox(&self) -> &Sandbox {
+        &self.sandbox
+    }
+
+    /// Returns the keys that encrypt the secrets.
+    pub const fn keys(&self) -> &SecretKeys {
         &self.keys
     }
 
     /// Applies new settings. Call this before the pool gets them, because that makes it load its types again.
-    pub(crate) fn reconfigure(&self, settings: Settings) {
+    pub fn reconfigure(&self, settings: Settings) {
         self.settings.store(Arc::new(settings));
     }
 
     /// Unloads the handlers of the tenants that have been erased, and with them their idle instances.
-    pub(crate) fn unload_erased(&self) {
+    pub fn unload_erased(&self) {
         let settings = self.settings.load();
         self.loaded.lock().remove_erased(&settings.worker.job_types.tenants);
     }

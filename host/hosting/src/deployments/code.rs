@@ -5,15 +5,20 @@ use std::sync::Arc;
 use jobq_queue::{Deployment, DeploymentSpec, Digest};
 
 use super::error::DeployError;
+use super::language::CodeLanguage;
 use super::loader::Loader;
-use crate::api::deployments::CodeLanguage;
 
 /// Where the code of a new version comes from.
-pub(crate) enum DraftCode {
+pub enum DraftCode {
     /// Keeps the newest version's code, which must be in this language.
     Keep(CodeLanguage),
-    /// `extension` is the one that the code would have as a file.
-    Given { extension: String, bytes: Arc<[u8]> },
+    /// New code.
+    Given {
+        /// The extension that the code would have as a file.
+        extension: String,
+        /// The contents of that file.
+        bytes: Arc<[u8]>,
+    },
 }
 
 /// The code of a new version. Code that is kept is read from the database only if it is needed.

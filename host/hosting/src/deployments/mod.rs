@@ -1,0 +1,14 @@
+//! Handlers that are stored in the queue, each version with its settings and secrets.
+//!
+//! [`deploy`] checks a new version against its ceiling, loads it, and only then stores it. When a type has due jobs, the
+//! worker pool asks the [`Loader`](loader::Loader) for its handler. `docs/design/deployments.md` explains the design.
+
+mod cache;
+pub(crate) mod code;
+pub(crate) mod deploy;
+pub(crate) mod error;
+pub(crate) mod language;
+pub(crate) mod loader;
+pub(crate) mod secret_keys;
+mod secrets;
+pub(crate) mod type_options;

@@ -1,0 +1,24 @@
+//! Runs code that arrives through the API instead of the plugin directory, and that the operator may not trust.
+//!
+//! - A *deployment* is a handler that is stored in the queue, with its settings and secrets. [`Loader`] checks and
+//!   stores new versions, and loads them for the worker pool.
+//! - A *ceiling* is the most that a deployment may ask for. The settings define one for each pattern and each plan.
+//! - A *tenant* is a customer that owns the job types under its name, and whose ceiling is its plan. [`TenantAdmin`]
+//!   signs tenants up, changes them and erases them.
+//!
+//! The worker pool knows this crate only as a [`DeploymentLoader`](jobq_worker::DeploymentLoader). It decides when to
+//! load a type, and the queue decides whose turn it is, because both are part of scheduling.
+
+mod ceiling;
+mod deployments;
+mod tenants;
+
+pub use self::ceiling::Excess;
+pub use self::deployments::code::DraftCode;
+pub use self::deployments::deploy::{Draft, DraftSecrets, Outcome, Precondition};
+pub use self::deployments::error::DeployError;
+pub use self::deployments::language::CodeLanguage;
+pub use self::deployments::loader::Loader;
+pub use self::deployments::secret_keys::{SecretKeyError, SecretKeys};
+pub use self::deployments::type_options::{OptionsByType, options_by_type};
+pub use self::tenants::{TenantAdmin, TenantError};
