@@ -24,7 +24,7 @@ mod sys;
 pub use self::model::attempt::{AttemptFailure, AttemptPage, AttemptRecord, AttemptWrite, Progress, Receipt};
 pub use self::model::author::acting_for;
 pub use self::model::claim::{Claim, Claimed, Claims, Exhausted, Want};
-pub use self::model::daemon::{Daemon, DaemonRequests, ExternalWorker, PluginReport};
+pub use self::model::daemon::{Daemon, DaemonRequests, ExternalWorker, PluginReport, PluginSource, PluginState};
 pub use self::model::deployment::{Deployed, DeployedVersion, Deployment, DeploymentSpec, NewDeployment, PatternQuota};
 pub use self::model::external_worker::{ExternalAttempt, ExternalName};
 pub use self::model::filter::{DigestError, DigestPrefix, Filter, JobTime, Moment, Order, Page, Position};

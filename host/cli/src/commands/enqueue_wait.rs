@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jobq_config::Settings;
 use jobq_daemon::api::fleet::daemons::{self, Service};
-use jobq_queue::{ChangeCursor, Daemon, Id, JobType, PluginReport, Remedy, Status, Store, Timestamp};
+use jobq_queue::{ChangeCursor, Daemon, Id, JobType, PluginReport, PluginState, Remedy, Status, Store, Timestamp};
 use jobq_sandbox::plugins::PluginTypes;
 use jobq_worker::is_on_this_host;
 
@@ -17,7 +17,8 @@ use crate::print::output::{Format, print_stderr};
 pub(super) async fn note_newer_file(store: &dyn Store, job_type: &JobType, settings: &Settings) -> anyhow::Result<()> {
     let daemons = running(store, job_type, settings).await?;
     let mut serving = reports(&daemons, job_type).filter(|report| report.digest.is_some());
-    let Some(PluginReport { file, reason, .. }) = serving.find(|report| report.state != "serving") else {
+    let Some(PluginReport { source: file, reason, .. }) = serving.find(|report| report.state != PluginState::Serving)
+    else {
         return Ok(());
     };
     print_stderr(match reason {
@@ -82,7 +83,7 @@ fn load_error(daemons: &[Daemon], job_type: &JobType, settings: &Settings) -> Op
             Some(rejections.find(|problem| problem.job_type.as_deref() == Some(name))?.message.clone())
         }
         // The file may have appeared since the daemons looked for it.
-        Service::Unserved { .. } if reports(daemons, job_type).any(|report| report.state == "missing") => {
+        Service::Unserved { .. } if reports(daemons, job_type).any(|report| report.state == PluginState::Missing) => {
             Some(PluginTypes::read(&settings.plugins).serving(name).err()?.message(name))
         }
         Service::Served | Service::Compiling | Service::Unserved { .. } | Service::NoDaemon => None,
@@ -95,10 +96,11 @@ async fn running(store: &dyn Store, job_type: &JobType, settings: &Settings) -> 
     let mut daemons = daemons::running(store).await?;
     let local = daemons.iter_mut().filter(|daemon| is_on_this_host(&daemon.worker));
     for report in local.flat_map(|daemon| &mut daemon.plugins).filter(|report| report.job_type == job_type.as_str()) {
-        let Ok(file) = settings.plugins.dir.join(&report.file).metadata() else { continue };
+        let Some(name) = report.source.file() else { continue };
+        let Ok(file) = settings.plugins.dir.join(name).metadata() else { continue };
         let changed_at = Timestamp::from_millis(file.ctime() * 1000 + file.ctime_nsec() / 1_000_000);
         if changed_at > report.since {
-            "compiling".clone_into(&mut report.state);
+            report.state = PluginState::Compiling;
             report.reason = None;
         }
     }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::fleet::settings::SettingsProblemObject;
 use jobq_daemon::preflight;
-use jobq_queue::{Daemon, OpenMode, PluginReport, Remedy, Store, WorkerName};
+use jobq_queue::{Daemon, OpenMode, PluginReport, PluginState, Remedy, Store, WorkerName};
 use serde::Serialize;
 
 use crate::context::Context;
@@ -116,7 +116,8 @@ async fn await_answers(store: &dyn Store, requests: &mut [Request]) -> anyhow::R
         let mut is_waiting = false;
         for request in requests.iter_mut().filter(|request| request.answer.is_none()) {
             let Some(daemon) = running.iter().find(|daemon| daemon.worker == request.before.worker) else { continue };
-            let loading: Vec<&PluginReport> = files(daemon).filter(|report| report.state == "compiling").collect();
+            let loading: Vec<&PluginReport> =
+                files(daemon).filter(|report| report.state == PluginState::Compiling).collect();
             if loading.is_empty() && daemon.settings.finished_reloads >= request.number {
                 request.answer = Some(daemon.clone());
                 continue;
@@ -124,8 +125,8 @@ async fn await_answers(store: &dyn Store, requests: &mut [Request]) -> anyhow::R
             is_waiting = true;
             for report in loading {
                 deadline = Instant::now() + TIMEOUT;
-                if noted.insert(report.file.clone()) {
-                    output::print_stderr(format!("waiting for `{}` to load", cell(&report.file, 80)));
+                if noted.insert(report.source.to_string()) {
+                    output::print_stderr(format!("waiting for `{}` to load", cell(report.source.as_str(), 80)));
                 }
             }
         }
@@ -138,14 +139,11 @@ async fn await_answers(store: &dyn Store, requests: &mut [Request]) -> anyhow::R
 
 /// Returns a daemon's reports on the types that it serves with a file.
 fn files(daemon: &Daemon) -> impl Iterator<Item = &PluginReport> {
-    daemon
-        .plugins
-        .iter()
-        .filter(|report| ![PluginReport::NO_FILE, PluginReport::DEPLOYED].contains(&report.file.as_str()))
+    daemon.plugins.iter().filter(|report| report.source.file().is_some())
 }
 
 fn is_in_service(report: &PluginReport) -> bool {
-    report.state == "serving"
+    report.state == PluginState::Serving
 }
 
 fn reloaded(request: &Request) -> Reloaded<'_> {
@@ -156,8 +154,8 @@ fn reloaded(request: &Request) -> Reloaded<'_> {
     let problems = settings.problems.iter().map(SettingsProblemObject::from).collect();
     let handlers = request.handlers().map(|report| Handler {
         r#type: &report.job_type,
-        file: &report.file,
-        state: &report.state,
+        file: report.source.as_str(),
+        state: report.state.as_str(),
         digest: report.digest.as_deref(),
         reason: report.reason.as_deref(),
     });
@@ -188,7 +186,7 @@ fn render_text(request: &Request) -> String {
 }
 
 fn describe(report: &PluginReport) -> String {
-    let PluginReport { job_type, file, state, digest, reason, .. } = report;
+    let PluginReport { job_type, source: file, state, digest, reason, .. } = report;
     let version = digest.as_ref().map(|digest| digest.chars().take(12).collect::<String>());
     if is_in_service(report) {
         return format!("`{file}` serves `{job_type}`: {}", version.unwrap_or_default());
@@ -205,7 +203,7 @@ fn exit_code(requests: &[Request]) -> Code {
     let answers = || requests.iter().flat_map(|request| &request.answer);
     let problems = || answers().flat_map(|daemon| &daemon.settings.problems);
     // A file is held because of its settings, which have their own code.
-    if answers().flat_map(files).any(|report| !is_in_service(report) && report.state != PluginReport::HELD) {
+    if answers().flat_map(files).any(|report| !is_in_service(report) && report.state != PluginState::Held) {
         Code::Problems
     } else if problems().any(|problem| problem.remedy == Remedy::Fix) {
         Code::Usage

@@ -6,7 +6,7 @@ use jobq_daemon::api::format::cell::first_line;
 use jobq_daemon::api::format::enums::KindOfWait;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job::{Attempt, JobDetails};
-use jobq_daemon::api::jobs::step::Step;
+use jobq_daemon::api::jobs::step::{Step, StepState};
 use jobq_daemon::api::jobs::waits::AwaitedJobs;
 use jobq_queue::{Job, Outcome, Status, Timestamp, WaitKind};
 
@@ -67,7 +67,7 @@ pub(crate) fn steps(details: &JobDetails, now: Timestamp) -> String {
         rows.push([
             cell(&step.name, 128),
             kind(step).to_owned(),
-            step.state.to_owned(),
+            step.state.as_str().to_owned(),
             format!("+{}", when::took(step.begun_at.0.since(start))),
             step.took(now).map_or_else(|| "-".to_owned(), when::took),
             notes(step, now).join("; "),
@@ -105,7 +105,7 @@ fn notes(step: &Step, now: Timestamp) -> Vec<String> {
     } else if step.failures > u32::from(step.error.is_some()) {
         notes.push(format!("failed {}", times(step.failures)));
     }
-    if step.state == "waiting"
+    if step.state == StepState::Waiting
         && let Some(until) = step.until
     {
         let what = if step.waits_for == Some(KindOfWait(WaitKind::Backoff)) { "next try" } else { "ends" };

@@ -159,7 +159,7 @@ impl Seen {
             }
         }
 
-        let state = |plugin: &PluginReport| (plugin.state.clone(), plugin.digest.clone(), plugin.reason.clone());
+        let state = |plugin: &PluginReport| (plugin.state, plugin.digest.clone(), plugin.reason.clone());
         if let Some(before) = &self.plugins {
             for (key, plugin) in &plugins {
                 if before.get(key).map(state) != Some(state(plugin)) {
@@ -209,7 +209,7 @@ impl<'p> From<&'p PluginReport> for PluginEvent<'p> {
     fn from(plugin: &'p PluginReport) -> Self {
         Self {
             r#type: &plugin.job_type,
-            state: &plugin.state,
+            state: plugin.state.as_str(),
             digest: plugin.digest.as_deref(),
             reason: plugin.reason.as_deref(),
             at: Instant(plugin.since),

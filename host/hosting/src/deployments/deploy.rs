@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use bytesize::ByteSize;
 use jobq_queue::{
     Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, JobType, NewDeployment, PatternQuota, PluginReport,
-    TypePattern,
+    PluginSource, TypePattern,
 };
 use jobq_sandbox::{Kind, Limits, Plugin, SandboxOptions};
 use jobq_worker::{DeploymentLoader as _, JobTypeOptions};
@@ -242,7 +242,7 @@ impl Loader {
         let mut running = self.store.daemons().await?;
         running.retain(|daemon| daemon.is_running(self.store.now()));
         let is_file =
-            |report: &PluginReport| report.job_type == job_type.as_str() && report.file != PluginReport::DEPLOYED;
+            |report: &PluginReport| report.job_type == job_type.as_str() && report.source != PluginSource::Deployment;
         if self.has_file(job_type.as_str()) || running.iter().flat_map(|daemon| &daemon.plugins).any(is_file) {
             return Err(DeployError::FromFile(job_type.clone()));
         }

@@ -1,5 +1,6 @@
 //! What a daemon publishes about itself and its plugins.
 
+use std::fmt;
 use std::time::Duration;
 
 use crate::{SettingsReport, Timestamp};
@@ -80,10 +81,10 @@ impl ExternalWorker {
 pub struct PluginReport {
     /// The job type that the plugin handles, or a pattern whose deployed types are loaded on demand.
     pub job_type: String,
-    /// File name in the plugin directory.
-    pub file: String,
-    /// `compiling`, `serving`, `held`, `refused`, `broken`, `missing` or `external`.
-    pub state: String,
+    /// Where its code comes from.
+    pub source: PluginSource,
+    /// The state of its newest version.
+    pub state: PluginState,
     /// SHA-256 of the serving version, in hex.
     pub digest: Option<String>,
     /// Why the newest file cannot be loaded.
@@ -95,15 +96,101 @@ pub struct PluginReport {
 }
 
 impl PluginReport {
-    /// The state of a type handled by external workers.
-    pub const EXTERNAL: &'static str = "external";
+    /// Returns whether the daemon has a working handler for the type, which may be an older version than the one that
+    /// [`state`](Self::state) describes.
+    pub const fn is_working(&self) -> bool {
+        self.digest.is_some() || matches!(self.state, PluginState::Serving | PluginState::External)
+    }
+}
 
-    /// The state of a type whose handler is kept out of service until the type's saved settings are in effect.
-    pub const HELD: &'static str = "held";
+/// Where the code of a reported type comes from. It is stored and displayed as a file name, or as a remark in
+/// parentheses.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PluginSource {
+    /// The file with this name in the plugin directory, which may be missing.
+    File(String),
+    /// A deployment, or those of a pattern.
+    Deployment,
+    /// External workers.
+    ExternalWorkers,
+    /// A function of the program that embeds the pool.
+    Function,
+}
 
-    /// The placeholder in `file` for a type that external workers handle.
-    pub const NO_FILE: &'static str = "(external workers)";
+impl PluginSource {
+    /// Returns the text that is stored and displayed.
+    pub fn as_str(&self) -> &str {
+        match self {
+            Self::File(name) => name,
+            Self::Deployment => "(deployed)",
+            Self::ExternalWorkers => "(external workers)",
+            Self::Function => "(a function)",
+        }
+    }
 
-    /// The placeholder in `file` for a deployed type, or for a pattern that stands for its idle types.
-    pub const DEPLOYED: &'static str = "(deployed)";
+    /// Returns the name of the file, if it is one.
+    pub fn file(&self) -> Option<&str> {
+        if let Self::File(name) = self { Some(name) } else { None }
+    }
+
+    /// The inverse of [`as_str`](Self::as_str). No file has the name of a remark, because each has an extension.
+    pub(crate) fn parse(text: String) -> Self {
+        let remarks = [Self::Deployment, Self::ExternalWorkers, Self::Function];
+        remarks.into_iter().find(|remark| remark.as_str() == text).unwrap_or(Self::File(text))
+    }
+}
+
+impl fmt::Display for PluginSource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+/// The state of a type's newest handler in one daemon.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PluginState {
+    /// It is being read or compiled.
+    Compiling,
+    /// It runs the type's jobs.
+    Serving,
+    /// It is kept out of service until the type's saved settings are in effect.
+    Held,
+    /// It loads, but isn't the pinned version.
+    Refused,
+    /// It doesn't load.
+    Broken,
+    /// The type has no file, or isn't deployed.
+    Missing,
+    /// External workers run the type's jobs.
+    External,
+}
+
+impl PluginState {
+    /// All states.
+    pub const ALL: [Self; 7] =
+        [Self::Compiling, Self::Serving, Self::Held, Self::Refused, Self::Broken, Self::Missing, Self::External];
+
+    /// Returns the name that is stored and displayed.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Compiling => "compiling",
+            Self::Serving => "serving",
+            Self::Held => "held",
+            Self::Refused => "refused",
+            Self::Broken => "broken",
+            Self::Missing => "missing",
+            Self::External => "external",
+        }
+    }
+
+    /// The inverse of [`as_str`](Self::as_str).
+    pub(crate) fn parse(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|state| state.as_str() == name)
+    }
+}
+
+impl fmt::Display for PluginState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
 }

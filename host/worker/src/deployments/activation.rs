@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{Claim, JobType, StoreError, Turns, TypePattern, WaitingTypes};
+use jobq_queue::{Claim, JobType, PluginState, StoreError, Turns, TypePattern, WaitingTypes};
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::sleep_until;
@@ -267,7 +267,7 @@ impl Activation {
         }
         // Warn only about a broken deployment. A type that isn't deployed may have a file on another host.
         let is_known = matches!(before, Some(Active::Unusable(before)) if before.reason == obstacle.reason);
-        if obstacle.state == "broken" && !is_known {
+        if obstacle.state == PluginState::Broken && !is_known {
             tracing::warn!(
                 "the jobs of `{job_type}` wait, because its deployment does not load: {}",
                 headline(&obstacle.reason)

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use jobq_queue::{JobType, PluginReport, TenantName, Timestamp};
+use jobq_queue::{JobType, PluginReport, PluginSource, PluginState, TenantName, Timestamp};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
@@ -23,7 +23,7 @@ pub(super) enum Active {
 #[derive(Clone)]
 pub(super) struct Obstacle {
     /// The state for a [`PluginReport`].
-    pub(super) state: &'static str,
+    pub(super) state: PluginState,
     pub(super) reason: String,
     pub(super) basis: Basis,
     pub(super) found_at: Instant,
@@ -177,8 +177,8 @@ impl DeployedTypes {
     pub(crate) fn report(&self, options: &WorkerOptions, started_at: Timestamp) -> Vec<PluginReport> {
         let idle = |name: &str| PluginReport {
             job_type: name.to_owned(),
-            file: PluginReport::DEPLOYED.to_owned(),
-            state: "serving".to_owned(),
+            source: PluginSource::Deployment,
+            state: PluginState::Serving,
             digest: None,
             reason: None,
             since: started_at,
@@ -195,7 +195,7 @@ impl DeployedTypes {
             for name in served.iter().map(ToString::to_string) {
                 let mut report = idle(&name);
                 if ceiling.options.is_out_of_service {
-                    PluginReport::HELD.clone_into(&mut report.state);
+                    report.state = PluginState::Held;
                 }
                 reports.insert(name, report);
             }
@@ -213,7 +213,7 @@ impl DeployedTypes {
                     report.attempts = serving.attempts.load(Ordering::Relaxed);
                 }
                 Active::Unusable(obstacle) => {
-                    obstacle.state.clone_into(&mut report.state);
+                    report.state = obstacle.state;
                     report.reason = Some(obstacle.reason.clone());
                 }
             }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{JobType, StoreError, requiring_tenants};
+use jobq_queue::{JobType, PluginState, StoreError, requiring_tenants};
 
 use super::active::{Active, Obstacle};
 use super::serving::{Basis, Serving};
@@ -38,11 +38,11 @@ pub(super) async fn load(
         Ok(Active::Unusable(Obstacle { state, reason, basis: basis.clone(), found_at: Instant::now() }))
     };
     let Some(newest) = newest else {
-        return unusable("missing", "it is not deployed".to_owned());
+        return unusable(PluginState::Missing, "it is not deployed".to_owned());
     };
     let loaded = match loader.load(newest).await {
         Ok(loaded) => loaded,
-        Err(LoadFailure::Unusable(reason)) => return unusable("broken", reason),
+        Err(LoadFailure::Unusable(reason)) => return unusable(PluginState::Broken, reason),
         Err(LoadFailure::Store(error)) => return Err(error),
     };
 

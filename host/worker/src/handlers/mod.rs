@@ -12,7 +12,7 @@ mod native_steps;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use jobq_queue::{Digest, PluginReport};
+use jobq_queue::{Digest, PluginReport, PluginSource, PluginState};
 use jobq_sandbox::plugins::{Entry, Registry, State, Version};
 use jobq_sandbox::{AttemptHandle, AttemptReport, Call, Grants, Limits, Sandbox, Services};
 use tokio::sync::watch;
@@ -130,14 +130,19 @@ impl Handler for Plugin {
 }
 
 fn report(job_type: String, entry: &Entry) -> PluginReport {
+    let (state, reason) = match &entry.state {
+        State::Compiling => (PluginState::Compiling, None),
+        State::Serving => (PluginState::Serving, None),
+        State::Held(reason) => (PluginState::Held, Some(reason.clone())),
+        State::Refused(reason) => (PluginState::Refused, Some(reason.clone())),
+        State::Broken(reason) => (PluginState::Broken, Some(reason.clone())),
+        State::Missing => (PluginState::Missing, None),
+    };
     PluginReport {
-        file: entry.file.clone(),
-        state: entry.state.as_str().to_owned(),
+        source: PluginSource::File(entry.file.clone()),
+        state,
         digest: entry.version.as_ref().map(|version| hex::encode(version.digest())),
-        reason: match &entry.state {
-            State::Broken(reason) | State::Refused(reason) | State::Held(reason) => Some(reason.clone()),
-            State::Compiling | State::Serving | State::Missing => None,
-        },
+        reason,
         since: entry.since.into(),
         attempts: entry.version.as_ref().map_or(0, |version| version.attempts(&job_type)),
         job_type,

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use async_trait::async_trait;
-use jobq_queue::{Digest, PluginReport, Timestamp};
+use jobq_queue::{Digest, PluginReport, PluginSource, PluginState, Timestamp};
 use jobq_sandbox::{AttemptHandle, AttemptReport, Call, Grants, GuestOutcome, Limits, Owner, Services, StepGate};
 use tokio::sync::{mpsc, watch};
 
@@ -73,8 +73,8 @@ impl Handlers for NativeHandlers {
     fn report(&self) -> Vec<PluginReport> {
         let report = |job_type: &String| PluginReport {
             job_type: job_type.clone(),
-            file: "(a function)".into(),
-            state: "serving".into(),
+            source: PluginSource::Function,
+            state: PluginState::Serving,
             digest: None,
             reason: None,
             since: Timestamp::now(),

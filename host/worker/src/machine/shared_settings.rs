@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jobq_queue::{
-    Daemon, JobType, Lifetime, PluginReport, Remedy, Schedule, ScheduleSpec, SettingsProblem, TypeLimits, TypePattern,
-    TypeStates,
+    Daemon, JobType, Lifetime, PluginReport, PluginSource, Remedy, Schedule, ScheduleSpec, SettingsProblem, TypeLimits,
+    TypePattern, TypeStates,
 };
 
 use crate::WorkerOptions;
@@ -167,8 +167,7 @@ pub(crate) fn limited_types(options: &WorkerOptions) -> impl Iterator<Item = &Jo
 /// them.
 pub(crate) fn served_types(daemon: &Daemon) -> impl Iterator<Item = &str> {
     let is_served = |plugin: &&PluginReport| {
-        let works = plugin.digest.is_some() || ["serving", PluginReport::EXTERNAL].contains(&plugin.state.as_str());
-        works && (plugin.file != PluginReport::DEPLOYED || plugin.job_type.ends_with('*'))
+        plugin.is_working() && (plugin.source != PluginSource::Deployment || plugin.job_type.ends_with('*'))
     };
     daemon.plugins.iter().filter(is_served).map(|plugin| plugin.job_type.as_str())
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{Daemon, JobType, PluginReport, SettingsReport, Timestamp};
+use jobq_queue::{Daemon, JobType, PluginReport, PluginSource, PluginState, SettingsReport, Timestamp};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout_at};
 
@@ -187,7 +187,7 @@ fn current_status(pool: &PoolState, load: &Load, started_at: Timestamp) -> Daemo
 fn add_deployed(files: &mut Vec<PluginReport>, mut deployed: Vec<PluginReport>) {
     let is_in =
         |reports: &[PluginReport], report: &PluginReport| reports.iter().any(|it| it.job_type == report.job_type);
-    files.retain(|file| file.state != "missing" || !is_in(&deployed, file));
+    files.retain(|file| file.state != PluginState::Missing || !is_in(&deployed, file));
     deployed.retain(|report| !is_in(files, report));
     files.extend(deployed);
 }
@@ -197,11 +197,11 @@ fn add_deployed(files: &mut Vec<PluginReport>, mut deployed: Vec<PluginReport>) 
 fn external(pool: &PoolState, options: &WorkerOptions, job_type: &JobType, started_at: Timestamp) -> PluginReport {
     let asked = pool.demand.last(job_type);
     let is_out_of_service = options.job_types.of(job_type.as_str()).is_out_of_service;
-    let state = if is_out_of_service { PluginReport::HELD } else { PluginReport::EXTERNAL };
+    let state = if is_out_of_service { PluginState::Held } else { PluginState::External };
     PluginReport {
         job_type: job_type.to_string(),
-        file: PluginReport::NO_FILE.to_owned(),
-        state: state.to_owned(),
+        source: PluginSource::ExternalWorkers,
+        state,
         digest: None,
         reason: match asked {
             Some(_) => None,

@@ -3,9 +3,9 @@
 use jobq_config::Settings;
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::fleet::known_types::known_types;
-use jobq_daemon::api::fleet::plugins::{PluginFacts, PluginObject};
+use jobq_daemon::api::fleet::plugins::{PluginFacts, PluginObject, ShownState};
 use jobq_daemon::api::format::when;
-use jobq_queue::{PluginReport, Timestamp, TypeStates};
+use jobq_queue::{PluginState, Timestamp, TypeStates};
 use jobq_sandbox::plugins::PluginTypes;
 
 use crate::context::Context;
@@ -79,7 +79,8 @@ fn render_text(rows: &[PluginObject], states: &TypeStates, now: Timestamp) -> St
     let mut text = output::table(columns, rows.iter().map(cells));
     for row in rows {
         if let Some(reason) = &row.reason {
-            let name = if row.state == PluginReport::EXTERNAL { &row.r#type } else { &row.file };
+            let is_external = row.state == ShownState::Known(PluginState::External);
+            let name = if is_external { &row.r#type } else { &row.file };
             text += &format!("\n{name}: {}", cell(reason, 400));
         }
     }
@@ -87,12 +88,10 @@ fn render_text(rows: &[PluginObject], states: &TypeStates, now: Timestamp) -> St
 }
 
 fn state(row: &PluginObject, states: &TypeStates, now: Timestamp) -> String {
-    let state = match (row.state.as_str(), &row.digest) {
-        ("broken" | "compiling" | "held" | "missing" | "refused", Some(_)) => {
-            format!("{} (old version serving)", row.state)
-        }
-        (state, _) => state.to_owned(),
-    };
+    let mut state = row.state.as_str().to_owned();
+    if row.digest.is_some() && row.state != ShownState::Known(PluginState::Serving) {
+        state += " (old version serving)";
+    }
     match states.pause_of(&row.r#type) {
         Some(pause) => format!("{state}, paused {}", when::relative(pause.since, now)),
         None => state,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jobq_config::Settings;
-use jobq_queue::{Daemon, PluginReport, Store, StoreError, TenantName, Timestamp, TypePattern};
+use jobq_queue::{Daemon, PluginReport, PluginState, Store, StoreError, TenantName, Timestamp, TypePattern};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -101,10 +101,7 @@ fn describe_one(daemon: &Daemon) -> String {
 /// plugins if the daemon is paused.
 pub(crate) fn served(daemon: &Daemon) -> impl Iterator<Item = &PluginReport> {
     let plugins: &[PluginReport] = if daemon.paused_at.is_some() { &[] } else { &daemon.plugins };
-    plugins.iter().filter(|plugin| {
-        // If a missing, broken, held or refused plugin still has a digest, an older version is serving its type.
-        plugin.digest.is_some() || !matches!(plugin.state.as_str(), "missing" | "broken" | "held" | "refused")
-    })
+    plugins.iter().filter(|plugin| plugin.is_working() || plugin.state == PluginState::Compiling)
 }
 
 /// How long a plugin must have been in its state before [`mixed_versions`] counts it. A rollout reaches each daemon at
@@ -200,21 +197,20 @@ impl Service {
     pub fn of(job_type: &str, daemons: &[Daemon]) -> Self {
         let reported_as = reported_as(job_type, daemons);
         let is_of_type = |plugin: &PluginReport| Some(&plugin.job_type) == reported_as.as_ref();
-        let is_ready = |plugin: &PluginReport| plugin.digest.is_some() || plugin.state != "compiling";
-        let has_state = |state: &str| {
+        let has_state = |state: PluginState| {
             daemons.iter().flat_map(|daemon| &daemon.plugins).any(|plugin| is_of_type(plugin) && plugin.state == state)
         };
         if daemons.is_empty() {
             Self::NoDaemon
-        } else if daemons.iter().flat_map(served).any(|plugin| is_of_type(plugin) && is_ready(plugin)) {
+        } else if daemons.iter().flat_map(served).any(|plugin| is_of_type(plugin) && plugin.is_working()) {
             Self::Served
         } else if daemons.iter().flat_map(served).any(is_of_type) {
             Self::Compiling
-        } else if has_state(PluginReport::HELD) {
+        } else if has_state(PluginState::Held) {
             Self::Held
-        } else if has_state("refused") {
+        } else if has_state(PluginState::Refused) {
             Self::Refused
-        } else if has_state("broken") {
+        } else if has_state(PluginState::Broken) {
             Self::Broken
         } else {
             Self::Unserved { running: describe(daemons) }
@@ -243,13 +239,16 @@ impl Service {
 
 #[cfg(test)]
 mod tests {
+    use jobq_queue::PluginSource;
+    use jobq_queue::PluginState::{Broken, Compiling, Missing, Refused, Serving};
+
     use super::*;
 
-    fn daemon(worker: &str, plugins: &[(&str, &str, Option<&str>)]) -> Daemon {
-        let report = |(job_type, state, digest): &(&str, &str, Option<&str>)| PluginReport {
+    fn daemon(worker: &str, plugins: &[(&str, PluginState, Option<&str>)]) -> Daemon {
+        let report = |(job_type, state, digest): &(&str, PluginState, Option<&str>)| PluginReport {
             job_type: (*job_type).to_owned(),
-            file: format!("{job_type}.wasm"),
-            state: (*state).to_owned(),
+            source: PluginSource::File(format!("{job_type}.wasm")),
+            state: *state,
             digest: digest.map(str::to_owned),
             reason: None,
             since: Timestamp::now(),
@@ -273,7 +272,7 @@ mod tests {
 
     #[test]
     fn different_versions_of_a_type_are_named_unless_they_are_just_being_swapped() {
-        let mut daemons = ["one", "two", "three"].map(|worker| daemon(worker, &[("a", "serving", Some("1"))]));
+        let mut daemons = ["one", "two", "three"].map(|worker| daemon(worker, &[("a", Serving, Some("1"))]));
         daemons[1].plugins[0].digest = Some("2".to_owned());
         let now = Timestamp::now();
         assert_eq!(mixed_versions(&daemons, now), [""; 0]);
@@ -284,12 +283,8 @@ mod tests {
 
     #[test]
     fn a_type_is_served_by_a_plugin_that_serves_or_has_an_older_version() {
-        let plugins = [
-            ("a", "serving", Some("1")),
-            ("b", "compiling", None),
-            ("c", "broken", Some("2")),
-            ("d", "missing", Some("3")),
-        ];
+        let plugins =
+            [("a", Serving, Some("1")), ("b", Compiling, None), ("c", Broken, Some("2")), ("d", Missing, Some("3"))];
         let daemons = [daemon("one", &[]), daemon("two", &plugins)];
         for served in ["a", "c", "d"] {
             assert_eq!(Service::of(served, &daemons), Service::Served, "{served}");
@@ -299,20 +294,20 @@ mod tests {
 
     #[test]
     fn a_type_that_is_not_served_reports_what_runs() {
-        let daemons = [daemon("one", &[]), daemon("two", &[("a", "serving", Some("1")), ("b", "missing", None)])];
+        let daemons = [daemon("one", &[]), daemon("two", &[("a", Serving, Some("1")), ("b", Missing, None)])];
         let advice = Service::of("x", &daemons).advice("x").unwrap();
         let expected = "no running daemon serves `x`: 2 daemons are running: one serves no type; two serves `a`";
         assert_eq!(advice, expected);
         assert!(matches!(Service::of("b", &daemons), Service::Unserved { .. }));
-        assert_eq!(Service::of("x", &[daemon("one", &[("x", "broken", None)])]), Service::Broken);
-        assert_eq!(Service::of("x", &[daemon("one", &[("x", "refused", None)])]), Service::Refused);
-        assert_eq!(Service::of("x", &[daemon("one", &[("x", "refused", Some("1"))])]), Service::Served);
+        assert_eq!(Service::of("x", &[daemon("one", &[("x", Broken, None)])]), Service::Broken);
+        assert_eq!(Service::of("x", &[daemon("one", &[("x", Refused, None)])]), Service::Refused);
+        assert_eq!(Service::of("x", &[daemon("one", &[("x", Refused, Some("1"))])]), Service::Served);
         assert_eq!(Service::of("x", &[]), Service::NoDaemon);
     }
 
     #[test]
     fn a_paused_daemon_serves_nothing() {
-        let paused = Daemon { paused_at: Some(Timestamp::now()), ..daemon("one", &[("a", "serving", Some("1"))]) };
+        let paused = Daemon { paused_at: Some(Timestamp::now()), ..daemon("one", &[("a", Serving, Some("1"))]) };
         let advice = Service::of("a", &[paused]).advice("a").unwrap();
         assert!(advice.ends_with("1 daemon is running: one is paused and claims no jobs"), "{advice}");
     }
@@ -320,7 +315,7 @@ mod tests {
     #[test]
     fn a_long_list_is_shortened() {
         let types: Vec<String> = (0..20).map(|n| format!("t{n}")).collect();
-        let plugins: Vec<_> = types.iter().map(|name| (name.as_str(), "serving", None)).collect();
+        let plugins: Vec<_> = types.iter().map(|name| (name.as_str(), Serving, None)).collect();
         let daemons: Vec<_> = (0..5).map(|n| daemon(&format!("w{n}"), &plugins)).collect();
         let text = describe(&daemons);
         assert!(text.starts_with("5 daemons are running: w0 serves `t0`, "), "{text}");

@@ -1,7 +1,7 @@
 //! Reports whether external workers are polling for the job types assigned to them.
 
 use jobq_config::Settings;
-use jobq_queue::{Daemon, ExternalWorker, PluginReport, Timestamp};
+use jobq_queue::{Daemon, ExternalWorker, PluginReport, PluginState, Timestamp};
 
 use crate::api::format::cell::cell;
 use crate::api::format::when;
@@ -27,7 +27,7 @@ pub(crate) fn was_polled(job_type: &str, daemons: &[Daemon]) -> bool {
 
 fn reports<'a>(job_type: &'a str, daemons: &'a [Daemon]) -> impl Iterator<Item = &'a PluginReport> {
     let reports = daemons.iter().flat_map(|daemon| &daemon.plugins);
-    reports.filter(move |report| report.job_type == job_type && report.state == PluginReport::EXTERNAL)
+    reports.filter(move |report| report.job_type == job_type && report.state == PluginState::External)
 }
 
 /// Returns a warning if no worker has polled for jobs of this type recently.

@@ -1,10 +1,10 @@
 //! Plugins as JSON: what serves which type, in each daemon.
 
 use jobq_config::Settings;
-use jobq_queue::{Daemon, PluginReport, Store, StoreError, TypeStates};
+use jobq_queue::{Daemon, PluginReport, PluginSource, PluginState, Store, StoreError, TypeStates};
 use jobq_sandbox::plugins::PluginTypes;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 use super::daemons;
 use super::external::is_external;
@@ -21,7 +21,8 @@ pub struct PluginObject {
     pub file: String,
     /// `compiling`, `serving`, `held`, `refused`, `broken`, `missing` or `external`. If no daemon is running:
     /// `present`, `missing` or `external`.
-    pub state: String,
+    #[schemars(with = "String")]
+    pub state: ShownState,
     /// The SHA-256 of the active version.
     pub digest: Option<String>,
     /// Why the file is refused or broken, or a note that no external worker has polled for jobs yet.
@@ -35,6 +36,31 @@ pub struct PluginObject {
     pub worker: Option<String>,
     /// When the type was paused; `null` if it isn't paused.
     paused_at: Option<Instant>,
+}
+
+/// The state of a [`PluginObject`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ShownState {
+    /// What a daemon reports, or is certain to.
+    Known(PluginState),
+    /// The file exists, but no daemon has tried to load it.
+    Present,
+}
+
+impl ShownState {
+    /// Returns the value as it appears in JSON.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Known(state) => state.as_str(),
+            Self::Present => "present",
+        }
+    }
+}
+
+impl Serialize for ShownState {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.as_str())
+    }
 }
 
 /// The data from the store that [`PluginObject`]s are built from.
@@ -68,8 +94,8 @@ impl PluginObject {
     fn new(plugin: &PluginReport, daemon: &Daemon, facts: &PluginFacts) -> Self {
         Self {
             r#type: plugin.job_type.clone(),
-            file: plugin.file.clone(),
-            state: plugin.state.clone(),
+            file: plugin.source.to_string(),
+            state: ShownState::Known(plugin.state),
             digest: plugin.digest.clone(),
             reason: plugin.reason.clone(),
             since: Some(Instant(plugin.since)),
@@ -82,17 +108,18 @@ impl PluginObject {
     /// Describes the plugin that a daemon with these settings would use for the type `name`.
     pub fn without_daemon(name: String, types: &PluginTypes, states: &TypeStates, settings: &Settings) -> Self {
         let file = types.file(&name);
-        let (file, state) = if is_external(&name, settings) {
-            (PluginReport::NO_FILE.to_owned(), PluginReport::EXTERNAL)
+        let (source, state) = if is_external(&name, settings) {
+            (PluginSource::ExternalWorkers, ShownState::Known(PluginState::External))
+        } else if settings.plugins.dir.join(&file).is_file() {
+            (PluginSource::File(file), ShownState::Present)
         } else {
-            let state = if settings.plugins.dir.join(&file).is_file() { "present" } else { "missing" };
-            (file, state)
+            (PluginSource::File(file), ShownState::Known(PluginState::Missing))
         };
         Self {
             paused_at: paused_at(&name, states),
             r#type: name,
-            file,
-            state: state.to_owned(),
+            file: source.to_string(),
+            state,
             digest: None,
             reason: None,
             since: None,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{Job, Status, StepRecord, Timestamp, Waits};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 use super::waits::{AwaitedJobs, has_timed_out};
 use crate::api::format::enums::KindOfWait;
@@ -19,7 +19,8 @@ pub struct Step {
     pub waits_for: Option<KindOfWait>,
     /// `running` or `waiting` until it ends, and then `finished`, `failed` or `timed_out`. A step whose attempt ended
     /// first is `interrupted`, and a wait that the handler no longer needs is `abandoned`.
-    pub state: &'static str,
+    #[schemars(with = "String")]
+    pub state: StepState,
     /// Why its latest try failed; `null` unless it has failed or is in a backoff.
     pub error: Option<String>,
     /// Whether another step or wait began after its failure, so that a plain retry doesn't run it again.
@@ -48,6 +49,46 @@ pub struct Step {
     digest: Option<String>,
 }
 
+/// The state of a [`Step`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepState {
+    /// Its code is running.
+    Running,
+    /// It is a wait, or is in a backoff, and the handler still needs it.
+    Waiting,
+    /// It has ended, and its value is stored.
+    Finished,
+    /// Its last try has failed.
+    Failed,
+    /// It is a wait for a signal that never came.
+    TimedOut,
+    /// Its attempt ended before it did.
+    Interrupted,
+    /// It is a wait that the handler no longer needs.
+    Abandoned,
+}
+
+impl StepState {
+    /// Returns the value as it appears in JSON.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Running => "running",
+            Self::Waiting => "waiting",
+            Self::Finished => "finished",
+            Self::Failed => "failed",
+            Self::TimedOut => "timed_out",
+            Self::Interrupted => "interrupted",
+            Self::Abandoned => "abandoned",
+        }
+    }
+}
+
+impl Serialize for StepState {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.as_str())
+    }
+}
+
 impl Step {
     /// Describes the steps of `job`.
     pub(super) fn all(job: &Job, steps: Vec<StepRecord>, waits: &Waits) -> Vec<Self> {
@@ -59,13 +100,13 @@ impl Step {
         let running = if job.status == Status::Running { Some(job.lease) } else { None };
         let is_needed = !job.status.is_terminal() && (!is_suspended || suspends(&step, job));
         let state = match (step.finished_at, step.wait) {
-            (Some(_), _) if step.error.is_some() => "failed",
-            (Some(_), _) if has_timed_out(&step, &waits.signals) => "timed_out",
-            (Some(_), _) => "finished",
-            (None, Some(_)) if is_needed => "waiting",
-            (None, Some(_)) => "abandoned",
-            (None, None) if running == Some(step.lease) => "running",
-            (None, None) => "interrupted",
+            (Some(_), _) if step.error.is_some() => StepState::Failed,
+            (Some(_), _) if has_timed_out(&step, &waits.signals) => StepState::TimedOut,
+            (Some(_), _) => StepState::Finished,
+            (None, Some(_)) if is_needed => StepState::Waiting,
+            (None, Some(_)) => StepState::Abandoned,
+            (None, None) if running == Some(step.lease) => StepState::Running,
+            (None, None) => StepState::Interrupted,
         };
         Self {
             state,
@@ -91,7 +132,7 @@ impl Step {
     pub fn took(&self, now: Timestamp) -> Option<Duration> {
         match self.finished_at {
             Some(end) => Some(end.0.since(self.begun_at.0)),
-            None if matches!(self.state, "running" | "waiting") => Some(now.since(self.begun_at.0)),
+            None if matches!(self.state, StepState::Running | StepState::Waiting) => Some(now.since(self.begun_at.0)),
             None => None,
         }
     }

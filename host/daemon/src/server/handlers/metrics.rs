@@ -195,7 +195,7 @@ impl Facts {
         let sum = |number: fn(&Daemon) -> u32| self.daemons.iter().map(|daemon| f64::from(number(daemon))).sum();
         let mut plugins: BTreeMap<(&str, &str), f64> = BTreeMap::new();
         for plugin in self.daemons.iter().flat_map(|daemon| &daemon.plugins) {
-            *plugins.entry((&plugin.job_type, &plugin.state)).or_default() += 1.0;
+            *plugins.entry((&plugin.job_type, plugin.state.as_str())).or_default() += 1.0;
         }
 
         let plugins =

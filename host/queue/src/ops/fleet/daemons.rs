@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, column, sql};
-use crate::{Daemon, DaemonRequests, ExternalWorker, PluginReport, Timestamp, WorkerName};
+use crate::{Daemon, DaemonRequests, ExternalWorker, PluginReport, PluginSource, PluginState, Timestamp, WorkerName};
 
 const ANNOUNCE: Sql = sql!(
     r#"
@@ -131,8 +131,8 @@ async fn add_plugins(tx: &dyn Tx, worker: &str, plugins: &[&PluginReport]) -> Re
     let rows: Params<'_> = &[
         &worker,
         &column(plugins, |plugin| &plugin.job_type),
-        &column(plugins, |plugin| &plugin.file),
-        &column(plugins, |plugin| &plugin.state),
+        &column(plugins, |plugin| plugin.source.as_str()),
+        &column(plugins, |plugin| plugin.state.as_str()),
         &column(plugins, |plugin| &plugin.digest),
         &column(plugins, |plugin| plugin.reason.as_deref().map(AnyText)),
         &column(plugins, |plugin| plugin.since),
@@ -206,8 +206,9 @@ pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<Daemon>> {
 fn read_plugin(row: &dyn Row) -> Result<PluginReport> {
     Ok(PluginReport {
         job_type: row.get("type")?,
-        file: row.get("file")?,
-        state: row.get("state")?,
+        source: PluginSource::parse(row.get("file")?),
+        // A report is only displayed, so one that another program has edited mustn't hide all daemons.
+        state: PluginState::parse(&row.get::<String>("state")?).unwrap_or(PluginState::Broken),
         digest: row.get("digest")?,
         reason: row.any_text("reason")?,
         since: row.get("since")?,

@@ -1,8 +1,8 @@
 //! The status reports that daemons publish.
 
 use jobq_queue::{
-    Daemon, ExternalWorker, Lifetime, PluginReport, Remedy, SettingsProblem, SettingsReport, Timestamp, TypeLimits,
-    WorkerName,
+    Daemon, ExternalWorker, Lifetime, PluginReport, PluginSource, PluginState, Remedy, SettingsProblem, SettingsReport,
+    Timestamp, TypeLimits, WorkerName,
 };
 
 use super::limits::max_running;
@@ -40,13 +40,26 @@ pub(super) fn daemon(worker: &str) -> Daemon {
 fn plugin(name: &str) -> PluginReport {
     PluginReport {
         job_type: name.into(),
-        file: format!("{name}.wasm"),
-        state: "serving".into(),
+        source: PluginSource::File(format!("{name}.wasm")),
+        state: PluginState::Serving,
         digest: Some("ab".repeat(32)),
         reason: None,
         since: Timestamp::from_millis(1_700_000_000_001),
         attempts: 7,
     }
+}
+
+#[test]
+async fn every_source_and_state_of_a_plugin_is_read_back() {
+    let queue = Queue::fresh();
+    let file = PluginSource::File("(deployed).js".into());
+    let sources = [file, PluginSource::Deployment, PluginSource::ExternalWorkers, PluginSource::Function];
+    let mut plugins = Vec::new();
+    for (number, (state, source)) in PluginState::ALL.into_iter().zip(sources.into_iter().cycle()).enumerate() {
+        plugins.push(PluginReport { source, state, ..plugin(&format!("t{number}")) });
+    }
+    queue.store.announce(Daemon { plugins: plugins.clone(), ..daemon("one") }).await.unwrap();
+    assert_eq!(queue.store.daemons().await.unwrap()[0].plugins, plugins);
 }
 
 #[test]

@@ -48,17 +48,18 @@ mod tests {
     use jobq_memory::Table;
     use jobq_queue::{
         AwaitedJobs, AwaitedLink, CancelledBy, Daemon, DependencyState, Id, Job, JobLink, JobType, NewJob, Obstacle,
-        Pause, Payload, PluginReport, Quota, Relative, Status, Timestamp, Wait, WaitKind, Waits,
+        Pause, Payload, PluginReport, PluginSource, PluginState, Quota, Relative, Status, Timestamp, Wait, WaitKind,
+        Waits,
     };
 
     use super::*;
     use crate::api::jobs::waits::Suspension;
 
-    fn plugin(state: &str, digest: Option<&str>) -> PluginReport {
+    fn plugin(state: PluginState, digest: Option<&str>) -> PluginReport {
         PluginReport {
             job_type: "mail".into(),
-            file: "mail.wasm".into(),
-            state: state.into(),
+            source: PluginSource::File("mail.wasm".into()),
+            state,
             digest: digest.map(str::to_owned),
             reason: None,
             since: Timestamp::now(),
@@ -84,7 +85,7 @@ mod tests {
             external_workers: Vec::new(),
             settings: jobq_queue::SettingsReport::default(),
             schedules: Vec::new(),
-            plugins: vec![plugin("serving", Some("1"))],
+            plugins: vec![plugin(PluginState::Serving, Some("1"))],
         };
         let job = table.jobs().next().unwrap().clone();
         Facts {
@@ -175,22 +176,24 @@ mod tests {
                 facts.daemons.clear();
             }),
             ("no_plugin", |facts| facts.report_name = "male".into()),
-            ("broken_plugin", |facts| facts.daemons[0].plugins = vec![plugin("broken", None)]),
-            ("refused_plugin", |facts| facts.daemons[0].plugins = vec![plugin("refused", None)]),
-            ("compiling", |facts| facts.daemons[0].plugins = vec![plugin("compiling", None)]),
-            ("external_worker", |facts| facts.daemons[0].plugins = vec![plugin(PluginReport::EXTERNAL, None)]),
+            ("broken_plugin", |facts| facts.daemons[0].plugins = vec![plugin(PluginState::Broken, None)]),
+            ("refused_plugin", |facts| facts.daemons[0].plugins = vec![plugin(PluginState::Refused, None)]),
+            ("compiling", |facts| facts.daemons[0].plugins = vec![plugin(PluginState::Compiling, None)]),
+            ("external_worker", |facts| facts.daemons[0].plugins = vec![plugin(PluginState::External, None)]),
             ("set_aside", |facts| {
                 facts.obstacle = Some(Obstacle::SetAside { error: "no".into(), retry_at: facts.now })
             }),
             ("failing", |facts| facts.daemons[0].failure = Some("cannot claim".into())),
             ("slots_full", |facts| facts.daemons[0].busy = 2),
             ("slots_reserved", |facts| {
-                facts.daemons[0].plugins.push(PluginReport { job_type: "idle".into(), ..plugin("serving", Some("1")) });
+                facts.daemons[0]
+                    .plugins
+                    .push(PluginReport { job_type: "idle".into(), ..plugin(PluginState::Serving, Some("1")) });
                 facts.running = 1;
             }),
             ("next", |facts| {
-                for state in ["broken", PluginReport::EXTERNAL] {
-                    facts.daemons[0].plugins.push(PluginReport { job_type: state.into(), ..plugin(state, None) });
+                for state in [PluginState::Broken, PluginState::External] {
+                    facts.daemons[0].plugins.push(PluginReport { job_type: state.to_string(), ..plugin(state, None) });
                 }
                 facts.running = 1;
             }),
@@ -230,7 +233,7 @@ mod tests {
         facts.daemons[0].busy = 2;
         facts.daemons.push(idle);
         assert!(decide(&facts).message.starts_with("all 2 slots for `mail` are busy"));
-        facts.daemons[1].plugins = vec![plugin("serving", Some("1"))];
+        facts.daemons[1].plugins = vec![plugin(PluginState::Serving, Some("1"))];
         assert_eq!(decide(&facts).code, "next");
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Each check returns `None` if its reason doesn't apply.
 
-use jobq_queue::{Daemon, JobSummary, PluginReport};
+use jobq_queue::{Daemon, JobSummary, PluginState};
 use jobq_worker::{default_share, reserved_slots};
 
 use super::facts::Facts;
@@ -125,7 +125,7 @@ pub(super) fn slots(facts: &Facts) -> Option<Reason> {
 
 /// Returns how many types compete for a daemon's slots. External types use none.
 fn local_types(daemon: &Daemon) -> usize {
-    daemons::served(daemon).filter(|plugin| plugin.state != PluginReport::EXTERNAL).count()
+    daemons::served(daemon).filter(|plugin| plugin.state != PluginState::External).count()
 }
 
 /// Returns whether a daemon has no more free slots than it reserves if all types but one are idle.
