@@ -10,7 +10,7 @@ use async_trait::async_trait;
 use jobq_harness::TIMEOUT;
 use jobq_memory::MemoryStore;
 use jobq_queue::prelude::*;
-use jobq_queue::{ChangeCursor, Digest, JobType, NewJob, Outcome, Payload, PluginReport};
+use jobq_queue::{ChangeCursor, Digest, JobType, NewJob, Outcome, Payload, PluginReport, WriteContext};
 use jobq_sandbox::plugins::{Compiler, PluginOptions, Registry};
 use jobq_sandbox::{
     AttemptHandle, AttemptReport, Call, FollowUp, FollowUpError, FollowUps, Grants, Limits, Metering, Owner, Sandbox,
@@ -94,7 +94,7 @@ async fn a_panic_in_a_host_function_is_a_trap_and_frees_the_slot() {
     for (payload, outcome) in cases {
         let job = NewJob::new(JobType::parse("follow").unwrap(), Payload::parse(payload.into(), 99).unwrap());
         let id = job.id.clone();
-        store.enqueue(vec![NewJob { max_attempts: Some(1), ..job }]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![NewJob { max_attempts: Some(1), ..job }]).await.unwrap();
         let mut seen = ChangeCursor::default();
         while store.attempts(&id).await.unwrap().is_empty() {
             let change = store.wait_for_change(seen, TIMEOUT, TIMEOUT);

@@ -27,6 +27,14 @@ fn libraries_are_used_only_by_the_modules_that_wrap_them() {
     assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
+/// The local context has the daemon's user as its author, and neither a tenant check nor a lock timeout.
+#[test]
+fn requests_are_not_written_with_the_local_context() {
+    let files = sources("host/daemon/src").into_iter();
+    let found: Vec<_> = files.filter(|(_, code)| code.contains("WriteContext::local")).map(|(file, _)| file).collect();
+    assert!(found.is_empty(), "get the context from the request's `Author`, or from the caller, in {found:?}");
+}
+
 #[test]
 fn no_layer_imports_a_higher_one() {
     let mut problems = Vec::new();

@@ -9,7 +9,7 @@ use jobq::queue::prelude::*;
 use jobq::queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
 use jobq::queue::{
     AttemptFailure, Claim, DropSteps, Filter, JobType, NewJob, Next, Order, Outcome, Payload, Receipt, Retention,
-    RetryPolicies, Status, Want, WorkerName, summary,
+    RetryPolicies, Status, Want, WorkerName, WriteContext, summary,
 };
 
 #[tokio::main]
@@ -21,7 +21,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     for number in 0..12 {
         jobs.push(NewJob::new(job_type.clone(), Payload::parse(number.to_string(), 100)?));
     }
-    store.enqueue(jobs).await?;
+    store.enqueue(WriteContext::local(), jobs).await?;
 
     // Act as a worker, without a pool: claim jobs, then complete or fail each one under its lease.
     let wants = vec![Want { job_type, slots: 5, ahead: 0 }];
@@ -39,7 +39,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         if job.payload.as_deref() == Ok("3") {
             let failure =
                 AttemptFailure { outcome: Outcome::Failed, error: "no such mailbox".into(), next: Next::Dead };
-            store.fail(receipt, failure).await?;
+            store.fail(WriteContext::local(), receipt, failure).await?;
         } else {
             store.complete(receipt, "{}".into(), Vec::new()).await?;
         }
@@ -50,7 +50,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let dead = Filter { states: vec![Status::Dead], order: Order::Ended, limit: 50, ..Filter::default() };
     for job in store.summaries(dead).await?.jobs {
         println!("{} died: {}", job.id, job.error.as_deref().unwrap_or_default());
-        store.retry(&job.id, Arc::new(RetryPolicies::default()), DropSteps::None).await?;
+        store.retry(WriteContext::local(), &job.id, Arc::new(RetryPolicies::default()), DropSteps::None).await?;
     }
     println!("{}", summary(&store.counts().await?));
 

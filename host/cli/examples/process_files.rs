@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jobq::queue::prelude::*;
 use jobq::queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
-use jobq::queue::{Backoff, Due, Filter, JobType, NewJob, Payload, RetryPolicy, Status, Timestamp};
+use jobq::queue::{Backoff, Due, Filter, JobType, NewJob, Payload, RetryPolicy, Status, Timestamp, WriteContext};
 use jobq::worker::{JobError, JobTypeOptions, JobTypes, NativeHandlers, NativeJob, Pool, Setup, WorkerOptions};
 use tokio_util::sync::CancellationToken;
 
@@ -20,7 +20,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let report = Payload::parse(r#"{"type": "weekly", "format": "pdf"}"#.into(), 1 << 20)?;
     let urgent = NewJob { priority: 10, ..NewJob::new(JobType::parse("process_csv")?, csv) };
     let tonight = NewJob { due: Due::At(next_3_am()?), ..NewJob::new(JobType::parse("generate_report")?, report) };
-    store.enqueue(vec![urgent, tonight]).await?;
+    store.enqueue(WriteContext::local(), vec![urgent, tonight]).await?;
 
     let handlers = NativeHandlers::new().on("process_csv", handle).on("generate_report", handle);
     let backoff = Backoff { base: Duration::from_millis(50), ..Backoff::default() };

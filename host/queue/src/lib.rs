@@ -22,7 +22,6 @@ mod store;
 mod sys;
 
 pub use self::model::attempt::{AttemptFailure, AttemptPage, AttemptRecord, AttemptWrite, Progress, Receipt};
-pub use self::model::author::acting_for;
 pub use self::model::claim::{Claim, Claimed, Claims, Exhausted, Want};
 pub use self::model::daemon::{Daemon, DaemonRequests, ExternalWorker, PluginReport, PluginSource, PluginState};
 pub use self::model::deployment::{Deployed, DeployedVersion, Deployment, DeploymentSpec, NewDeployment, PatternQuota};
@@ -51,7 +50,7 @@ pub use self::model::stats::histogram::Histogram;
 pub use self::model::stats::storage::{Storage, WriteTimes};
 pub use self::model::stats::usage::Usage;
 pub use self::model::step::{DropSteps, NextTry, StepBegin, StepFail, StepFinish, StepRecord, StepWrite, StoredStep};
-pub use self::model::tenant::{NewTenant, Tenant, TenantChanges, TenantCreation, TenantUpdate, requiring_tenants};
+pub use self::model::tenant::{NewTenant, Tenant, TenantChanges, TenantCreation, TenantUpdate};
 pub use self::model::value::digest::Digest;
 pub use self::model::value::id::{Id, JobRef, ParseIdError};
 pub use self::model::value::job_type::{JobType, TypeError};
@@ -69,6 +68,7 @@ pub use self::model::wait::{
     Waits,
 };
 pub use self::model::waiting_types::WaitingTypes;
+pub use self::model::write_context::WriteContext;
 pub use self::open::{Backend, OpenError, check_tables, open};
 pub use self::policy::crash::{Crash, Suspect};
 pub use self::policy::dependency::{DependencyState, Relative, Relatives};
@@ -88,7 +88,6 @@ pub use self::store::error::StoreError;
 pub use self::store::executor::{CrashRecorder, Executor};
 pub use self::store::fleet::Fleet;
 pub use self::store::inspector::Inspector;
-pub use self::store::lock_timeout::with_lock_timeout;
 pub use self::store::long_poll::{LongPoll, LongPollReply};
 pub use self::store::maintenance::Maintenance;
 pub use self::store::manual_clock::ManualClock;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jobq_memory::{MemoryStore, SlowProgress};
 use jobq_queue::prelude::*;
-use jobq_queue::{JobType, LogCursor, NewJob, Payload};
+use jobq_queue::{JobType, LogCursor, NewJob, Payload, WriteContext};
 use jobq_worker::{NativeHandlers, NativeJob, Pool, Setup, WorkerOptions};
 use tokio::sync::Notify;
 
@@ -18,7 +18,7 @@ async fn the_log_is_complete_and_in_order_once_the_attempt_has_ended() {
     let store = Arc::new(MemoryStore::with_slow_progress(slow));
     let job = NewJob::new(JobType::parse("work").unwrap(), Payload::parse("{}".to_owned(), 2).unwrap());
     let id = job.id.clone();
-    store.enqueue(vec![job]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job]).await.unwrap();
 
     let handlers = NativeHandlers::new().on("work", move |job: NativeJob| {
         let began = began.clone();

@@ -11,6 +11,7 @@ use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions as Database, SqliteStore};
 use jobq_queue::{
     DropSteps, Filter, Id, Job, JobType, LogCursor, NewJob, Outcome, Payload, Recipient, RetryPolicy, Signal, Status,
+    WriteContext,
 };
 use jobq_sandbox::{FollowUp, Limits};
 use jobq_worker::{JobError, JobTypeOptions, JobTypes, NativeHandlers, NativeJob, Pool, Setup, WorkerOptions};
@@ -66,7 +67,7 @@ impl App {
         let payload = Payload::parse("[1]".into(), 10).unwrap();
         let job = NewJob::new(JobType::parse(job_type).unwrap(), payload);
         let id = job.id.clone();
-        self.store.enqueue(vec![job]).await.unwrap();
+        self.store.enqueue(WriteContext::local(), vec![job]).await.unwrap();
         self.pool.waker().wake();
         id
     }
@@ -100,7 +101,7 @@ async fn a_stopped_pool_claims_no_job_that_is_enqueued_later() {
         pool.stop(CancellationToken::new()).await;
         let job = NewJob::new(JobType::parse("echo").unwrap(), Payload::parse("1".into(), 10).unwrap());
         let id = job.id.clone();
-        store.enqueue(vec![job]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![job]).await.unwrap();
         assert_eq!(store.find(&id).await.unwrap().unwrap().status, Status::Pending, "round {round}");
     }
 }
@@ -171,7 +172,7 @@ async fn saga(job: NativeJob) -> Result<String, JobError> {
 async fn a_refunded_order_is_not_shipped_by_a_retry() {
     let app = App::new();
     let (job, _) = app.run("saga").await;
-    app.store.retry(&job.id, Arc::default(), DropSteps::None).await.unwrap();
+    app.store.retry(WriteContext::local(), &job.id, Arc::default(), DropSteps::None).await.unwrap();
     app.pool.waker().wake();
     let job = app.until(&job.id, |job| job.status.is_terminal()).await;
     assert_eq!((job.error.as_deref(), SHIPMENTS.load(Ordering::SeqCst)), (Some("step `ship` failed: no courier"), 2));
@@ -239,7 +240,7 @@ async fn what_a_handler_logs_after_a_cancel_is_kept() {
     let app = App::new();
     let id = app.enqueue("polite").await;
     app.until(&id, |job| job.progress.is_some()).await;
-    app.store.cancel(&id).await.unwrap();
+    app.store.cancel(WriteContext::local(), &id).await.unwrap();
     let lines = loop {
         match app.store.logs(&id, LogCursor::default()).await.unwrap().lines {
             lines if lines.is_empty() => tokio::time::sleep(Duration::from_millis(5)).await,
@@ -275,7 +276,7 @@ async fn step_once_does_not_repeat_an_interrupted_step() {
     let app = App::new();
     let id = app.enqueue("pay_once").await;
     app.until(&id, |job| job.status == Status::Dead).await;
-    app.store.retry(&id, Arc::default(), DropSteps::None).await.unwrap();
+    app.store.retry(WriteContext::local(), &id, Arc::default(), DropSteps::None).await.unwrap();
     app.pool.waker().wake();
     let job = app.until(&id, |job| job.status == Status::Dead && job.attempts == 2).await;
     assert!(job.error.as_deref().unwrap().contains("step `pay` was interrupted"), "{job:?}");
@@ -319,7 +320,10 @@ async fn a_function_waits_for_a_signal_and_for_its_child() {
     let app = App::new();
     let id = app.enqueue("waits").await;
     app.until(&id, |job| job.status == Status::Pending && job.started_at.is_some()).await;
-    app.store.signal(Recipient::Id(id.clone()), Signal::new("go".into(), "42".into()).unwrap()).await.unwrap();
+    app.store
+        .signal(WriteContext::local(), Recipient::Id(id.clone()), Signal::new("go".into(), "42".into()).unwrap())
+        .await
+        .unwrap();
     app.pool.waker().wake();
     let job = app.until(&id, |job| job.status.is_terminal()).await;
     assert_eq!((job.result.as_deref(), job.attempts), (Some("42"), 1));

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
-use jobq_queue::{JobType, NewJob, Outcome, Payload, RetryPolicy};
+use jobq_queue::{JobType, NewJob, Outcome, Payload, RetryPolicy, WriteContext};
 use jobq_sandbox::Limits;
 use jobq_worker::{JobError, JobTypeOptions, JobTypes, NativeHandlers, NativeJob, Pool, Setup, WorkerOptions};
 use rusqlite::Connection;
@@ -46,7 +46,7 @@ async fn run(handlers: NativeHandlers, max_timeout: Duration) -> (Outcome, usize
     let payload = Payload::parse(serde_json::to_string(&path).unwrap(), 4096).unwrap();
     let job = NewJob::new(JobType::parse("work").unwrap(), payload);
     let id = job.id.clone();
-    store.enqueue(vec![job]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job]).await.unwrap();
 
     let limits = Limits { timeout: TIMEOUT, ..Limits::default() };
     let policy = RetryPolicy { max_attempts: 1, ..RetryPolicy::default() };

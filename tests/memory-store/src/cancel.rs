@@ -7,20 +7,27 @@ use crate::table::Table;
 
 impl Table {
     /// Cancels a pending, failed or running job. A running attempt ends with the outcome `cancelled`.
-    pub fn cancel(&mut self, id: &Id, cascade: Cascade, now: Timestamp) -> Cancelled {
+    pub fn cancel(&mut self, id: &Id, cascade: Cascade, author: &str, now: Timestamp) -> Cancelled {
         let Some(job) = self.indexes.of_id(id) else { return Cancelled::NotFound };
-        self.cancel_one(job, cascade, now)
+        self.cancel_one(job, cascade, author, now)
     }
 
     /// Cancels each job in `jobs` whose status is still in `from`.
-    pub fn cancel_many(&mut self, jobs: &[JobRef], from: &[Status], cascade: Cascade, now: Timestamp) -> BulkResult {
+    pub fn cancel_many(
+        &mut self,
+        jobs: &[JobRef],
+        from: &[Status],
+        cascade: Cascade,
+        author: &str,
+        now: Timestamp,
+    ) -> BulkResult {
         let mut result = BulkResult::default();
         for job in jobs {
             if !self.has_status(*job, from) {
                 result.gone += 1;
                 continue;
             }
-            match self.cancel_one(*job, cascade, now) {
+            match self.cancel_one(*job, cascade, author, now) {
                 Cancelled::From(_) => result.moved += 1,
                 Cancelled::Forbidden(_) | Cancelled::NotFound => result.gone += 1,
             }
@@ -29,8 +36,8 @@ impl Table {
     }
 
     /// Cancels a job and, recursively, the jobs that `cascade` selects.
-    fn cancel_one(&mut self, job: JobRef, cascade: Cascade, now: Timestamp) -> Cancelled {
-        let cancelled = self.cancel_alone(job, now);
+    fn cancel_one(&mut self, job: JobRef, cascade: Cascade, author: &str, now: Timestamp) -> Cancelled {
+        let cancelled = self.cancel_alone(job, author, now);
         if !matches!(cancelled, Cancelled::From(_)) {
             return cancelled;
         }
@@ -40,11 +47,11 @@ impl Table {
             let id = self.rows[&waiter].job.id.clone();
             if cascade == Cascade::Children {
                 let started = self.cancellable(self.jobs().filter(|job| self.is_child_of(job, waiter)));
-                self.cancel_children(&started, &orphaned_error(&id), now);
+                self.cancel_children(&started, &orphaned_error(&id), author, now);
                 waiters.extend(started);
             }
             let abandoned = self.cancellable(self.awaited(waiter).filter(|job| self.is_abandoned(job)));
-            self.cancel_children(&abandoned, &abandoned_error(&id), now);
+            self.cancel_children(&abandoned, &abandoned_error(&id), author, now);
             waiters.extend(abandoned);
         }
         cancelled
@@ -63,10 +70,10 @@ impl Table {
         jobs.filter(may_run).map(|job| job.reference).filter(is_unneeded).collect()
     }
 
-    fn cancel_children(&mut self, children: &[JobRef], error: &str, now: Timestamp) {
+    fn cancel_children(&mut self, children: &[JobRef], error: &str, author: &str, now: Timestamp) {
         for &child in children {
             if self.has_status(child, &[Status::Running]) {
-                self.cancel_alone(child, now);
+                self.cancel_alone(child, author, now);
             }
         }
         // The databases cancel the others at once, so a successor among them doesn't take over from its holder.
@@ -76,7 +83,7 @@ impl Table {
     }
 
     /// Cancels a job without touching the jobs that its handler is waiting for.
-    fn cancel_alone(&mut self, job: JobRef, now: Timestamp) -> Cancelled {
+    fn cancel_alone(&mut self, job: JobRef, author: &str, now: Timestamp) -> Cancelled {
         let Some(row) = self.rows.get(&job) else { return Cancelled::NotFound };
         let status = row.job.status;
         if status.after(Event::Cancel).is_none() && row.job.cancelled_by != Some(CancelledBy::Parent) {
@@ -89,7 +96,7 @@ impl Table {
             if status == Status::Running {
                 row.end_attempt_without_receipt(Outcome::Cancelled, None, now);
             }
-            row.history.changed("cancelled", format!("was {status}"), now);
+            row.history.changed("cancelled", format!("was {status}"), author, now);
             row.job.status = Status::Cancelled;
             row.job.cancelled_by = Some(CancelledBy::Operator);
             if status == Status::Cancelled {

@@ -1,6 +1,5 @@
 //! The versions of deployed job types.
 
-use jobq_queue::model::author::author;
 use jobq_queue::{
     Deployed, DeployedVersion, Deployment, Digest, JobType, NewDeployment, Timestamp, TypeLimits, TypePattern,
 };
@@ -15,7 +14,7 @@ impl Table {
         Some((newest.version.job_type.clone(), newest.spec.sealed_secrets.clone()))
     }
 
-    pub(crate) fn deploy(&mut self, deployment: NewDeployment, now: Timestamp) -> Deployed {
+    pub(crate) fn deploy(&mut self, deployment: NewDeployment, author: &str, now: Timestamp) -> Deployed {
         let NewDeployment { job_type, spec, code, replaces, quota } = deployment;
         let newest = self.deployments(&job_type).into_iter().next().map(|newest| newest.version);
         if newest.as_ref().map(|version| version.digest) != replaces {
@@ -32,7 +31,7 @@ impl Table {
             digest,
         };
         let code_len = code.len() as u64;
-        let stored = Deployment { version, spec, code_len, deployed_at: now, deployed_by: author().to_string() };
+        let stored = Deployment { version, spec, code_len, deployed_at: now, deployed_by: author.to_owned() };
         let versions = self.deployed.entry(job_type.clone()).or_default();
         versions.insert(0, (stored, code));
         versions.truncate(Deployment::KEPT as usize);

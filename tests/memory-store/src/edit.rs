@@ -9,7 +9,7 @@ use crate::table::Table;
 
 impl Table {
     /// Changes the fields of a pending or failed job that are set in `edit`, and keeps the rest.
-    pub fn edit(&mut self, id: &Id, edit: Edit, now: Timestamp) -> Edited {
+    pub fn edit(&mut self, id: &Id, edit: Edit, author: &str, now: Timestamp) -> Edited {
         let Some(found) = self.find(id) else { return Edited::NotFound };
         let job = found.reference;
         let status = found.status;
@@ -17,7 +17,7 @@ impl Table {
             return Edited::Forbidden(status);
         }
         self.change(job, |row| {
-            row.history.changed("edited", edit.detail(now), now);
+            row.history.changed("edited", edit.detail(now), author, now);
             if let Some(due) = edit.due {
                 set_timing(&mut row.job, |timing| timing.rescheduled(due.instant(now), now));
                 row.move_sleep(row.job.scheduled_at);

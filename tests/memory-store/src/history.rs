@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use jobq_queue::model::author::author;
 use jobq_queue::{
     AttemptRecord, AttemptRules, Id, Job, LogLine, ManualChange, Outcome, Receipt, SignalRecord, StepRecord, Timestamp,
 };
@@ -60,8 +59,8 @@ impl History {
         self.lines.extend(lines.into_iter().map(|line| LogLine { lease, attempt, ..line }));
     }
 
-    pub(crate) fn changed(&mut self, action: &str, detail: String, now: Timestamp) {
-        let who = author().to_string();
+    pub(crate) fn changed(&mut self, action: &str, detail: String, author: &str, now: Timestamp) {
+        let who = author.to_owned();
         self.changes.push(ManualChange { time: now, who, action: action.to_owned(), detail });
         let extra = self.changes.len().saturating_sub(ManualChange::KEPT);
         self.changes.drain(..extra);

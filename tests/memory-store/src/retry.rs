@@ -7,9 +7,16 @@ use crate::table::Table;
 
 impl Table {
     /// Makes a failed, dead or cancelled job pending and due now, with at least one attempt left.
-    pub fn retry(&mut self, id: &Id, policies: &RetryPolicies, steps: &DropSteps, now: Timestamp) -> Retried {
+    pub fn retry(
+        &mut self,
+        id: &Id,
+        policies: &RetryPolicies,
+        steps: &DropSteps,
+        author: &str,
+        now: Timestamp,
+    ) -> Retried {
         let Some(job) = self.indexes.of_id(id) else { return Retried::NotFound };
-        self.retry_one(job, policies, steps, now)
+        self.retry_one(job, policies, steps, author, now)
     }
 
     /// Retries each job in `jobs` whose status is still in `from`.
@@ -19,6 +26,7 @@ impl Table {
         from: &[Status],
         policies: &RetryPolicies,
         steps: &DropSteps,
+        author: &str,
         now: Timestamp,
     ) -> BulkResult {
         let mut result = BulkResult::default();
@@ -31,7 +39,7 @@ impl Table {
                 result.key_taken += 1;
                 continue;
             }
-            match self.retry_one(*job, policies, steps, now) {
+            match self.retry_one(*job, policies, steps, author, now) {
                 Retried::From(_) => result.moved += 1,
                 Retried::KeyTaken(_) => result.key_taken += 1,
                 Retried::NoStep(_) | Retried::HiddenBy(_) => result.no_step += 1,
@@ -51,7 +59,14 @@ impl Table {
         row.job.status.is_terminal() && row.job.key.is_some() && (is_superseded || has_successor)
     }
 
-    fn retry_one(&mut self, job: JobRef, policies: &RetryPolicies, steps: &DropSteps, now: Timestamp) -> Retried {
+    fn retry_one(
+        &mut self,
+        job: JobRef,
+        policies: &RetryPolicies,
+        steps: &DropSteps,
+        author: &str,
+        now: Timestamp,
+    ) -> Retried {
         let Some(row) = self.rows.get(&job) else { return Retried::NotFound };
         let status = row.job.status;
         let Some(after) = status.after(Event::Retry) else { return Retried::Forbidden(status) };
@@ -70,7 +85,7 @@ impl Table {
             if *steps == DropSteps::All {
                 row.has_steps = false;
             }
-            row.history.changed("retried", retry_detail(status, steps), now);
+            row.history.changed("retried", retry_detail(status, steps), author, now);
             let job = &mut row.job;
             job.max_attempts = policies.of(&job.job_type).limit_for_retry(job.attempts, job.max_attempts);
             job.status = after;

@@ -1,6 +1,5 @@
 //! Sends signals.
 
-use jobq_queue::model::author::author;
 use jobq_queue::policy::key::{inherited_signals, is_signal_ambiguous};
 use jobq_queue::policy::wait::Inbox;
 use jobq_queue::{Delivery, Id, Job, JobRef, Recipient, Signal, SignalRecord, Status, Timestamp, WaitKind};
@@ -10,7 +9,13 @@ use crate::table::Table;
 
 impl Table {
     /// Sends a signal, and wakes the job if it is waiting for it. Returns `None` if there is no such job.
-    pub fn signal(&mut self, recipient: &Recipient, signal: &Signal, now: Timestamp) -> Option<(Id, Delivery)> {
+    pub fn signal(
+        &mut self,
+        recipient: &Recipient,
+        signal: &Signal,
+        author: &str,
+        now: Timestamp,
+    ) -> Option<(Id, Delivery)> {
         let id = match recipient {
             Recipient::Id(id) => id,
             Recipient::Key(job_type, key) => {
@@ -46,7 +51,7 @@ impl Table {
                 preview: value.chars().take(SignalRecord::MAX_PREVIEW).collect(),
                 size: value.len() as u64,
                 sent_at: now,
-                sent_by: Some(author().to_string()),
+                sent_by: Some(author.to_owned()),
             };
             self.change(row.job.reference, |row| {
                 let is_awaited = |step: &Step| step.record.name == name && step.record.wait == Some(WaitKind::Signal);

@@ -18,7 +18,7 @@ use jobq_queue::{
     Scheduler, Schedules, Selected, Signal, StaleLease, Status, StepBegin, StepFail, StepFinish, StepRecord, StepWait,
     StepWrite, Store, StoreError, StoredStep, Tenant, TenantChanges, TenantCreation, TenantName, TenantUpdate, Tenants,
     Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypePattern, TypeSet, TypeStates, Usage, VersionRecord,
-    WaitReply, WaitingTypes, Waits, WorkerName,
+    WaitReply, WaitingTypes, Waits, WorkerName, WriteContext,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, watch};
@@ -96,6 +96,16 @@ impl MemoryStore {
         self.write_if(|_| true, write)
     }
 
+    /// Like [`write`](Self::write), but first checks the tenants that `context` requires.
+    fn write_for<T>(
+        &self,
+        context: &WriteContext,
+        write: impl FnOnce(&mut State, Timestamp) -> T,
+    ) -> Result<T, StoreError> {
+        self.lock().table.tenants.require(&context.required_tenants)?;
+        self.write(write)
+    }
+
     /// Like [`write`](Self::write), but wakes callers only if `changed` returns `true` for the result.
     fn write_if<T>(
         &self,
@@ -126,7 +136,12 @@ impl State {
         shown
     }
 
-    fn enqueue(&mut self, jobs: Vec<NewJob>, now: Timestamp) -> Result<Vec<Enqueued>, StoreError> {
+    fn enqueue(
+        &mut self,
+        context: &WriteContext,
+        jobs: Vec<NewJob>,
+        now: Timestamp,
+    ) -> Result<Vec<Enqueued>, StoreError> {
         let added = self.table.enqueue(jobs, now)?;
         self.run_long_poll(now);
         Ok(added)
@@ -150,14 +165,17 @@ impl State {
 
 #[async_trait]
 impl Producer for MemoryStore {
-    async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
-        self.lock().table.tenants.require()?;
-        self.write(|state, now| state.enqueue(jobs, now))?
+    async fn enqueue(&self, context: &WriteContext, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
+        self.write_for(context, |state, now| state.enqueue(jobs, now))?
     }
 
-    async fn enqueue_once(&self, request: RequestKey, jobs: Vec<NewJob>) -> Result<KeyedResponse, StoreError> {
-        self.lock().table.tenants.require()?;
-        self.write(|state, now| {
+    async fn enqueue_once(
+        &self,
+        context: &WriteContext,
+        request: RequestKey,
+        jobs: Vec<NewJob>,
+    ) -> Result<KeyedResponse, StoreError> {
+        self.write_for(context, |state, now| {
             if let Some(response) = state.requests.find(request) {
                 return Ok(response);
             }
@@ -171,8 +189,13 @@ impl Producer for MemoryStore {
         self.with_state(|state, _| state.requests.find(request))
     }
 
-    async fn signal(&self, recipient: Recipient, signal: Signal) -> Result<Option<(Id, Delivery)>, StoreError> {
-        self.write(|state, now| state.table.signal(&recipient, &signal, now))
+    async fn signal(
+        &self,
+        context: &WriteContext,
+        recipient: Recipient,
+        signal: Signal,
+    ) -> Result<Option<(Id, Delivery)>, StoreError> {
+        self.write_for(context, |state, now| state.table.signal(&recipient, &signal, &context.author, now))
     }
 
     async fn holder(&self, job_type: &JobType, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError> {
@@ -218,32 +241,32 @@ impl Executor for MemoryStore {
         self.with_state(|state, now| state.table.attempts_of_same_worker(&claim, now))
     }
 
-    async fn save_progress(&self, progress: Vec<Progress>) -> Result<(), StoreError> {
+    async fn save_progress(&self, context: &WriteContext, progress: Vec<Progress>) -> Result<(), StoreError> {
         if let Some(slow) = &self.slow_progress {
             slow.began.notify_one();
             tokio::time::sleep(slow.latency).await;
         }
-        self.write(|state, _| state.table.save_progress(progress))
+        self.write_for(context, |state, _| state.table.save_progress(progress))
     }
 
     async fn load_steps(&self, lease: Lease) -> Result<Option<Vec<StoredStep>>, StoreError> {
         self.with_state(|state, _| state.table.load_steps(&lease))
     }
 
-    async fn begin_step(&self, step: StepBegin) -> Result<StepWrite, StoreError> {
-        self.write(|state, now| state.table.begin_step(step, now))
+    async fn begin_step(&self, context: &WriteContext, step: StepBegin) -> Result<StepWrite, StoreError> {
+        self.write_for(context, |state, now| state.table.begin_step(step, now))
     }
 
-    async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError> {
-        self.write(|state, now| state.table.finish_step(step, now))?
+    async fn finish_step(&self, context: &WriteContext, step: StepFinish) -> Result<StepWrite, StoreError> {
+        self.write_for(context, |state, now| state.table.finish_step(step, now))?
     }
 
-    async fn fail_step(&self, step: StepFail) -> Result<StepWrite, StoreError> {
-        self.write(|state, now| state.table.fail_step(step, now))
+    async fn fail_step(&self, context: &WriteContext, step: StepFail) -> Result<StepWrite, StoreError> {
+        self.write_for(context, |state, now| state.table.fail_step(step, now))
     }
 
-    async fn wait(&self, wait: StepWait) -> Result<WaitReply, StoreError> {
-        self.write(|state, now| state.table.wait(&wait, now))
+    async fn wait(&self, context: &WriteContext, wait: StepWait) -> Result<WaitReply, StoreError> {
+        self.write_for(context, |state, now| state.table.wait(&wait, now))
     }
 
     async fn abort_suspended(&self, lease: Lease, error: String) -> Result<AttemptWrite, StoreError> {
@@ -259,12 +282,22 @@ impl Executor for MemoryStore {
         self.write(|state, now| state.table.complete(receipt, result, follow_ups, now))?
     }
 
-    async fn fail(&self, receipt: Receipt, failure: AttemptFailure) -> Result<AttemptWrite, StoreError> {
-        self.write(|state, now| state.table.fail(receipt, failure, now))
+    async fn fail(
+        &self,
+        context: &WriteContext,
+        receipt: Receipt,
+        failure: AttemptFailure,
+    ) -> Result<AttemptWrite, StoreError> {
+        self.write_for(context, |state, now| state.table.fail(receipt, failure, now))
     }
 
-    async fn snooze(&self, receipt: Receipt, delay: Duration) -> Result<AttemptWrite, StoreError> {
-        self.write(|state, now| state.table.snooze(receipt, delay, now))
+    async fn snooze(
+        &self,
+        context: &WriteContext,
+        receipt: Receipt,
+        delay: Duration,
+    ) -> Result<AttemptWrite, StoreError> {
+        self.write_for(context, |state, now| state.table.snooze(receipt, delay, now))
     }
 
     async fn requeue(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError> {
@@ -421,65 +454,84 @@ impl Monitor for MemoryStore {
 
 #[async_trait]
 impl Admin for MemoryStore {
-    async fn cancel_with(&self, id: &Id, cascade: Cascade) -> Result<Cancelled, StoreError> {
-        self.write(|state, now| state.table.cancel(id, cascade, now))
+    async fn cancel_with(&self, context: &WriteContext, id: &Id, cascade: Cascade) -> Result<Cancelled, StoreError> {
+        self.write_for(context, |state, now| state.table.cancel(id, cascade, &context.author, now))
     }
 
-    async fn retry(&self, id: &Id, policies: Arc<RetryPolicies>, steps: DropSteps) -> Result<Retried, StoreError> {
-        self.write(|state, now| state.table.retry(id, &policies, &steps, now))
+    async fn retry(
+        &self,
+        context: &WriteContext,
+        id: &Id,
+        policies: Arc<RetryPolicies>,
+        steps: DropSteps,
+    ) -> Result<Retried, StoreError> {
+        self.write_for(context, |state, now| state.table.retry(id, &policies, &steps, &context.author, now))
     }
 
     async fn retry_each(
         &self,
+        context: &WriteContext,
         ids: Vec<Id>,
         policies: Arc<RetryPolicies>,
         steps: DropSteps,
     ) -> Result<Vec<Retried>, StoreError> {
-        self.write(|state, now| ids.iter().map(|id| state.table.retry(id, &policies, &steps, now)).collect())
+        self.write_for(context, |state, now| {
+            ids.iter().map(|id| state.table.retry(id, &policies, &steps, &context.author, now)).collect()
+        })
     }
 
     async fn retry_with(
         &self,
+        context: &WriteContext,
         id: &Id,
         policies: Arc<RetryPolicies>,
         steps: DropSteps,
         payload: Payload,
     ) -> Result<Retried, StoreError> {
         let edit = Edit { payload: Some(payload), ..Edit::default() };
-        self.write(|state, now| {
-            let retried = state.table.retry(id, &policies, &steps, now);
+        self.write_for(context, |state, now| {
+            let retried = state.table.retry(id, &policies, &steps, &context.author, now);
             if matches!(retried, Retried::From(_)) {
-                state.table.edit(id, edit, now);
+                state.table.edit(id, edit, &context.author, now);
             }
             retried
         })
     }
 
-    async fn edit(&self, id: &Id, edit: Edit) -> Result<Edited, StoreError> {
-        self.write(|state, now| state.table.edit(id, edit, now))
+    async fn edit(&self, context: &WriteContext, id: &Id, edit: Edit) -> Result<Edited, StoreError> {
+        self.write_for(context, |state, now| state.table.edit(id, edit, &context.author, now))
     }
 
     async fn cancel_many(
         &self,
+        context: &WriteContext,
         jobs: Vec<JobRef>,
         from: Vec<Status>,
         cascade: Cascade,
     ) -> Result<BulkResult, StoreError> {
-        self.write(|state, now| state.table.cancel_many(&jobs, &from, cascade, now))
+        self.write_for(context, |state, now| state.table.cancel_many(&jobs, &from, cascade, &context.author, now))
     }
 
     async fn retry_many(
         &self,
+        context: &WriteContext,
         jobs: Vec<JobRef>,
         from: Vec<Status>,
         policies: Arc<RetryPolicies>,
         steps: DropSteps,
     ) -> Result<BulkResult, StoreError> {
-        self.write(|state, now| state.table.retry_many(&jobs, &from, &policies, &steps, now))
+        self.write_for(context, |state, now| {
+            state.table.retry_many(&jobs, &from, &policies, &steps, &context.author, now)
+        })
     }
 
-    async fn delete_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError> {
-        self.write(|state, _| state.table.delete_many(&jobs, &from))
+    async fn delete_many(
+        &self,
+        context: &WriteContext,
+        jobs: Vec<JobRef>,
+        from: Vec<Status>,
+    ) -> Result<Deleted, StoreError> {
+        self.write_for(context, |state, _| state.table.delete_many(&jobs, &from))
     }
 
     /// Does nothing, because this store has no files in which deleted data could remain.
@@ -487,16 +539,16 @@ impl Admin for MemoryStore {
 
     async fn pause(
         &self,
+        context: &WriteContext,
         scope: PauseScope,
         length: Option<Duration>,
         reason: Option<String>,
     ) -> Result<Pause, StoreError> {
-        self.lock().table.tenants.require()?;
-        self.write(|state, now| state.table.pause(&scope, length, reason.as_deref(), now))
+        self.write_for(context, |state, now| state.table.pause(&scope, length, reason.as_deref(), now))
     }
 
-    async fn resume(&self, scope: PauseScope) -> Result<Option<Pause>, StoreError> {
-        self.write(|state, now| state.table.resume(&scope, now))
+    async fn resume(&self, context: &WriteContext, scope: PauseScope) -> Result<Option<Pause>, StoreError> {
+        self.write_for(context, |state, now| state.table.resume(&scope, now))
     }
 }
 
@@ -529,9 +581,12 @@ impl Scheduler for MemoryStore {
         self.with_state(|state, _| state.table.schedules.get(name).cloned())
     }
 
-    async fn put_schedule(&self, schedule: NewSchedule) -> Result<Result<bool, ScheduleRefusal>, StoreError> {
-        self.lock().table.tenants.require()?;
-        self.write(|state, now| state.table.put_schedule(schedule, &state.daemons.running(now)))
+    async fn put_schedule(
+        &self,
+        context: &WriteContext,
+        schedule: NewSchedule,
+    ) -> Result<Result<bool, ScheduleRefusal>, StoreError> {
+        self.write_for(context, |state, now| state.table.put_schedule(schedule, &state.daemons.running(now)))
     }
 
     async fn delete_schedule(
@@ -597,9 +652,8 @@ impl Maintenance for MemoryStore {
         self.with_state(|state, now| state.table.prunable(&retention, now))
     }
 
-    async fn set_limits(&self, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError> {
-        self.lock().table.tenants.require()?;
-        self.write(|state, now| {
+    async fn set_limits(&self, context: &WriteContext, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError> {
+        self.write_for(context, |state, now| {
             state.table.set_limits(&limits, now);
             state.daemons.revise_shared_settings();
         })
@@ -674,11 +728,10 @@ impl Fleet for MemoryStore {
 
 #[async_trait]
 impl Deployments for MemoryStore {
-    async fn deploy(&self, deployment: NewDeployment) -> Result<Deployed, StoreError> {
-        self.lock().table.tenants.require()?;
-        self.write(|state, now| {
+    async fn deploy(&self, context: &WriteContext, deployment: NewDeployment) -> Result<Deployed, StoreError> {
+        self.write_for(context, |state, now| {
             let job_type = deployment.job_type.clone();
-            let deployed = state.table.deploy(deployment, now);
+            let deployed = state.table.deploy(deployment, &context.author, now);
             if deployed == Deployed::Stored && state.table.lifetimes.remove(job_type.as_str()).is_some() {
                 state.daemons.revise_shared_settings();
             }
@@ -686,8 +739,8 @@ impl Deployments for MemoryStore {
         })
     }
 
-    async fn undeploy(&self, job_type: JobType, newest: Digest) -> Result<bool, StoreError> {
-        self.write(|state, now| state.table.undeploy(&job_type, newest, now))
+    async fn undeploy(&self, context: &WriteContext, job_type: JobType, newest: Digest) -> Result<bool, StoreError> {
+        self.write_for(context, |state, now| state.table.undeploy(&job_type, newest, now))
     }
 
     async fn deployments(&self, job_type: JobType) -> Result<Vec<Deployment>, StoreError> {

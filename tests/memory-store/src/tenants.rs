@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use jobq_queue::model::tenant::required_tenants;
 use jobq_queue::policy::limits::{Gate, Usage};
 use jobq_queue::{
     Cascade, Claim, JobRef, NewTenant, Quota, Status, StoreError, Tenant, TenantChanges, TenantCreation, TenantName,
-    TenantUpdate, Timestamp, Turns,
+    TenantUpdate, Timestamp, Turns, WriteContext,
 };
 
 use crate::table::Table;
@@ -46,10 +45,10 @@ impl TenantRows {
         TenantChanges { revision: self.revision, tenants, is_complete }
     }
 
-    /// Fails unless the tenants that the current task requires exist, and aren't being erased.
-    pub(crate) fn require(&self) -> Result<(), StoreError> {
-        for name in required_tenants() {
-            if self.rows.get(&name).is_none_or(|(tenant, _)| tenant.is_erasing) {
+    /// Fails unless `tenants` exist, and aren't being erased.
+    pub(crate) fn require(&self, tenants: &[TenantName]) -> Result<(), StoreError> {
+        for name in tenants {
+            if self.rows.get(name).is_none_or(|(tenant, _)| tenant.is_erasing) {
                 return Err(StoreError::Refused(format!("the tenant `{name}` has been erased")));
             }
         }
@@ -85,7 +84,7 @@ impl Table {
         let types = name.types();
         let jobs: Vec<JobRef> =
             self.jobs().filter(|job| types.matches(&job.job_type)).map(|job| job.reference).collect();
-        self.cancel_many(&jobs, &[Status::Running], Cascade::Awaited, now);
+        self.cancel_many(&jobs, &[Status::Running], Cascade::Awaited, &WriteContext::local().author, now);
         for job in jobs {
             self.delete(job);
         }

@@ -103,7 +103,9 @@ impl Serialize for Delivery {
 mod tests {
     use std::time::Duration;
 
-    use jobq_queue::{AttemptFailure, Claim, Durability, Next, Outcome, Receipt, Turns, Want, WorkerName};
+    use jobq_queue::{
+        AttemptFailure, Claim, Durability, Next, Outcome, Receipt, Turns, Want, WorkerName, WriteContext,
+    };
 
     use super::*;
     use crate::bench::pool;
@@ -114,7 +116,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let store = pool::open(dir.path(), Durability::Normal).unwrap();
         let workload = Workload::noop(filler(2).unwrap()).unwrap();
-        store.enqueue((0..3).map(|_| workload.job()).collect()).await.unwrap();
+        store.enqueue(WriteContext::local(), (0..3).map(|_| workload.job()).collect()).await.unwrap();
         let wants = vec![Want { job_type: workload.job_type.clone(), slots: 3, ahead: 0 }];
         let claim = Claim {
             turns: Turns::default(),
@@ -132,7 +134,7 @@ mod tests {
         assert!(!check(3).await.is_once(), "one has not ended");
 
         let failure = AttemptFailure { outcome: Outcome::Failed, error: "no paper".into(), next: Next::Dead };
-        store.fail(Receipt::of(&jobs[2], Duration::ZERO), failure).await.unwrap();
+        store.fail(WriteContext::local(), Receipt::of(&jobs[2], Duration::ZERO), failure).await.unwrap();
         let problem = Delivery::of_all([Delivery { problem: None }, check(3).await]).require().unwrap_err().to_string();
         assert!(problem.contains("3 enqueued, 3 stored, 2 completed") && problem.contains("no paper"), "{problem}");
 

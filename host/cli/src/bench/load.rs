@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
-use jobq_queue::Store;
+use jobq_queue::{Store, WriteContext};
 use jobq_worker::Waker;
 use tokio::task::JoinSet;
 
@@ -65,7 +65,7 @@ impl Load {
             let workload = workload.clone();
             clients.spawn(async move {
                 while let Some(count) = take(&left, self.batch.get()) {
-                    store.enqueue((0..count).map(|_| workload.job()).collect()).await?;
+                    store.enqueue(WriteContext::local(), (0..count).map(|_| workload.job()).collect()).await?;
                     waker.wake();
                 }
                 anyhow::Ok(())

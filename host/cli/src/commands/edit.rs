@@ -3,7 +3,7 @@
 use jobq_daemon::api::jobs::edit::EditFields;
 use jobq_daemon::api::jobs::job;
 use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
-use jobq_queue::{Id, OpenMode, Priority};
+use jobq_queue::{Id, OpenMode, Priority, WriteContext};
 
 use crate::args::input::read_payload;
 use crate::args::parse;
@@ -70,7 +70,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let payload = args.payload.as_ref().map(|text| read_payload(text, settings.queue.max_payload)).transpose()?;
     context.block_on(async {
         let id = job_id(&*store, &args.id).await?;
-        args.fields().apply(&*store, &id, payload, &settings).await?;
+        args.fields().apply(&*store, WriteContext::local(), &id, payload, &settings).await?;
         if context.format() == Format::Table {
             print_stderr(format!("edited job {id}"));
         } else {

@@ -10,7 +10,7 @@ use jobq_daemon::api::jobs::change::{BATCH, Change, ChangedJob, DryRun, Operatio
 use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
 use jobq_daemon::api::jobs::recovery::kept_failure;
 use jobq_daemon::api::jobs::selection::Selection;
-use jobq_queue::{DropSteps, Filter, Id, JobRef, JobTime, OpenMode, Selected, Status, Store};
+use jobq_queue::{DropSteps, Filter, Id, JobRef, JobTime, OpenMode, Selected, Status, Store, WriteContext};
 use tokio::task::JoinSet;
 
 use crate::args::filter::{FilterArgs, State};
@@ -57,7 +57,8 @@ impl Selector {
         } else {
             context.open(&settings, OpenMode::Existing)?
         };
-        let queue = Queue { store, policies: Arc::new(settings.worker.job_types.policies()) };
+        let policies = Arc::new(settings.worker.job_types.policies());
+        let queue = Queue { store, context: WriteContext::local().clone(), policies };
 
         context.block_on(async {
             match selection {

@@ -59,7 +59,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
         if let PauseScope::Type(job_type) = &scope {
             require_known_to_pause(job_type, None, &settings, &*store).await?;
         }
-        let pause = store.pause(scope.clone(), args.length, args.reason).await?;
+        let pause = store.pause(WriteContext::local(), scope.clone(), args.length, args.reason).await?;
         let is_unchanged = args.length.is_some_and(|length| pause.until != Some(pause.since.after(length)));
         let now = if is_unchanged { store.now() } else { pause.since };
         output::one(context.format(), &PauseObject::of(&scope, &pause), || describe(&scope.to_string(), &pause, now))?;

@@ -1,7 +1,7 @@
 //! `jobq resume`: ends a pause.
 
 use jobq_daemon::api::fleet::pauses::PauseObject;
-use jobq_queue::{OpenMode, PauseScope};
+use jobq_queue::{OpenMode, PauseScope, WriteContext};
 
 use super::pause::Selector;
 use crate::context::Context;
@@ -28,7 +28,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let store = context.open(&settings, OpenMode::Existing)?;
     let scope = args.which.scope();
     context.block_on(async {
-        let ended = store.resume(scope.clone()).await?;
+        let ended = store.resume(WriteContext::local(), scope.clone()).await?;
         let are_all_paused = store.types().await?.all.is_some();
         let Some(pause) = ended else { return Err(not_paused(&scope, are_all_paused).into()) };
         output::one(context.format(), &PauseObject::of(&scope, &pause), || format!("resumed {scope}"))?;

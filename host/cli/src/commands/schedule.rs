@@ -9,7 +9,7 @@ use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::new_job::EnqueuedObject;
 use jobq_daemon::api::new_schedule::ScheduleFields;
 use jobq_daemon::api::schedules::{ScheduleObject, find, run_now};
-use jobq_queue::{Enqueued, JobType, OpenMode, Schedules, Timestamp};
+use jobq_queue::{Enqueued, JobType, OpenMode, Schedules, Timestamp, WriteContext};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
@@ -233,7 +233,7 @@ fn render_text(rows: &[ScheduleObject], now: Timestamp) -> String {
 fn enqueue_now(name: &str, settings: &Settings, context: &Context) -> anyhow::Result<Code> {
     context.read_tenants(settings);
     let store = context.open(settings, OpenMode::Existing)?;
-    let result = context.block_on(async { Ok(run_now(&*store, name, settings).await?) })?;
+    let result = context.block_on(async { Ok(run_now(&*store, WriteContext::local(), name, settings).await?) })?;
     if let Enqueued::Duplicate(id) = &result {
         print_stderr(format!("`{name}` must not overlap, and job {id} is unfinished; nothing was added"));
     }

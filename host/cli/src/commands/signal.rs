@@ -2,7 +2,7 @@
 
 use jobq_daemon::api::jobs::lookup::job_id;
 use jobq_daemon::api::jobs::signal::{self, SentSignal};
-use jobq_queue::{Id, JobType, Key, OpenMode, Recipient};
+use jobq_queue::{Id, JobType, Key, OpenMode, Recipient, WriteContext};
 
 use crate::args::input::read_signal;
 use crate::context::Context;
@@ -78,7 +78,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
             Recipient::Id(typed) => Recipient::Id(job_id(&*store, &typed).await?),
             by_key @ Recipient::Key(..) => by_key,
         };
-        Ok(signal::send(&*store, recipient, signal).await?.map_err(|refusal| refusal.failure)?)
+        Ok(signal::send(&*store, WriteContext::local(), recipient, signal).await?.map_err(|refusal| refusal.failure)?)
     })?;
     match context.format() {
         Format::Table => print_stderr(describe(&sent)),

@@ -5,6 +5,7 @@ use std::time::Duration;
 use jobq_config::Settings;
 use jobq_queue::{
     JobType, NewSchedule, PatternQuota, Payload, ScheduleRefusal, ScheduleSpec, Scheduler, TypePattern, TypeSet,
+    WriteContext,
 };
 use jobq_worker::{Ceiling, Missed, Overlap, Plan, PlanError};
 use schemars::JsonSchema;
@@ -129,6 +130,7 @@ fn millis(key: &str, text: &str) -> Result<i64, Failure> {
 /// fails.
 pub(crate) async fn put(
     store: &dyn Scheduler,
+    context: &WriteContext,
     spec: ScheduleSpec,
     types: Option<TypeSet>,
     settings: &Settings,
@@ -144,7 +146,7 @@ pub(crate) async fn put(
             .ok()
             .map(|pattern| PatternQuota { pattern, max: Ceiling::default().max_schedules }),
     };
-    let result = store.put_schedule(NewSchedule { spec, types, quota: quota.clone() }).await?;
+    let result = store.put_schedule(context, NewSchedule { spec, types, quota: quota.clone() }).await?;
     Ok(result.map_err(|refusal| refused(&name, refusal, quota.as_ref()))?)
 }
 

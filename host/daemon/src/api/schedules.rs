@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jiff::tz::TimeZone;
 use jobq_config::{Settings, suggest};
-use jobq_queue::{Daemon, Due, Enqueued, JobType, Schedule, Scheduler, Store, StoreError, Timestamp};
+use jobq_queue::{Daemon, Due, Enqueued, JobType, Schedule, Scheduler, Store, StoreError, Timestamp, WriteContext};
 use jobq_worker::Plan;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -141,7 +141,12 @@ pub async fn find(store: &dyn Scheduler, name: &str, settings: &Settings) -> Res
 /// # Errors
 ///
 /// Fails if there is no such schedule, or it can't be used.
-pub async fn run_now(store: &dyn Store, name: &str, settings: &Settings) -> Result<Enqueued, RequestError> {
+pub async fn run_now(
+    store: &dyn Store,
+    context: &WriteContext,
+    name: &str,
+    settings: &Settings,
+) -> Result<Enqueued, RequestError> {
     let schedule = find(store, name, settings).await?;
     let plan = Plan::of(&schedule.spec)
         .map_err(|error| Failure::new(Code::Conflict, format!("schedule `{name}` cannot be used: {error}")))?;
@@ -149,6 +154,6 @@ pub async fn run_now(store: &dyn Store, name: &str, settings: &Settings) -> Resu
     let priority = settings.worker.job_types.of(plan.job_type().as_str()).priority;
     let jobs = vec![plan.job(Due::In(Duration::ZERO), priority)];
     disk_reserve::measure_and_check(store, &jobs, settings).await?;
-    let result = store.enqueue(jobs).await?.pop();
+    let result = store.enqueue(context, jobs).await?.pop();
     Ok(result.ok_or(StoreError::Closed)?)
 }

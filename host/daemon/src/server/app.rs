@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use jobq_config::Settings;
 use jobq_hosting::{Loader, TenantAdmin};
-use jobq_queue::{Counts, Overview, Status, Store, StoreError, TenantName};
+use jobq_queue::{Counts, Overview, Status, Store, StoreError, TenantName, WriteContext};
 use jobq_sandbox::plugins::Registry;
 use jobq_worker::{DeploymentGate, ExternalWorkers, Failures, Health};
 use tokio::sync::watch;
@@ -134,8 +134,8 @@ impl App {
     }
 
     /// Returns the store and the current retry policies, for requests that retry, cancel or delete jobs.
-    pub(super) fn queue(&self) -> Queue {
-        Queue { store: self.store.clone(), policies: Arc::new(self.settings().worker.job_types.policies()) }
+    pub(super) fn queue(&self, context: WriteContext) -> Queue {
+        Queue { store: self.store.clone(), context, policies: Arc::new(self.settings().worker.job_types.policies()) }
     }
 
     /// Returns the tenants of the queue, under the current settings.
@@ -143,8 +143,8 @@ impl App {
         TenantAdmin { store: &*self.store, reads: &*self.reads, settings: self.settings(), plugins: &self.plugins }
     }
 
-    /// Returns the tenants that a write for these job types [requires](jobq_queue::requiring_tenants). `token` is the
-    /// name of the client's token.
+    /// Returns the tenants that a write for these job types [requires](jobq_queue::WriteContext). `token` is the name
+    /// of the client's token.
     pub(super) fn tenants_of<'t>(
         &self,
         token: Option<&str>,

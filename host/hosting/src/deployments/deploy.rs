@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use bytesize::ByteSize;
 use jobq_queue::{
     Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, JobType, NewDeployment, PatternQuota, PluginReport,
-    PluginSource, TypePattern,
+    PluginSource, TypePattern, WriteContext,
 };
 use jobq_sandbox::{Kind, Limits, Plugin, SandboxOptions};
 use jobq_worker::{DeploymentLoader as _, JobTypeOptions};
@@ -90,6 +90,7 @@ impl Loader {
     /// Fails if the draft is invalid, exceeds its ceiling or doesn't load. Nothing is stored then.
     pub async fn deploy(
         &self,
+        context: &WriteContext,
         job_type: &JobType,
         draft: &Draft,
         precondition: &Precondition,
@@ -128,7 +129,7 @@ impl Loader {
             ceiling(job_type, &self.settings.load())?;
             let code = code.read(self).await?.to_vec();
             let new = NewDeployment { job_type: job_type.clone(), spec, code, replaces, quota };
-            match self.store.deploy(new).await? {
+            match self.store.deploy(context, new).await? {
                 Deployed::Stored => {
                     return Ok(Outcome { deployment: self.as_stored(deployment).await, changes, is_new });
                 }
@@ -161,12 +162,17 @@ impl Loader {
     /// # Errors
     ///
     /// Fails if the type isn't deployed, or the precondition doesn't hold.
-    pub async fn undeploy(&self, job_type: &JobType, precondition: &Precondition) -> Result<(), DeployError> {
+    pub async fn undeploy(
+        &self,
+        context: &WriteContext,
+        job_type: &JobType,
+        precondition: &Precondition,
+    ) -> Result<(), DeployError> {
         for _ in 0..MAX_TRIES {
             let newest = self.store.deployed_versions(job_type.clone()).await?.first().map(|version| version.digest);
             precondition.check(job_type, newest)?;
             let newest = newest.ok_or_else(|| DeployError::NotDeployed(job_type.clone()))?;
-            if self.store.undeploy(job_type.clone(), newest).await? {
+            if self.store.undeploy(context, job_type.clone(), newest).await? {
                 return Ok(());
             }
         }

@@ -11,33 +11,41 @@ use crate::ops::lifecycle::{cancel, edit, retry};
 use crate::sql::Tx;
 use crate::{
     Admin, BulkResult, Cancelled, Cascade, Deleted, DropSteps, Edit, Edited, Id, JobRef, Pause, PauseScope, Payload,
-    Retried, RetryPolicies, Status, StoreError,
+    Retried, RetryPolicies, Status, StoreError, WriteContext,
 };
 
 #[async_trait]
 impl<E: Engine> Admin for E {
-    async fn cancel_with(&self, id: &Id, cascade: Cascade) -> Result<Cancelled, StoreError> {
+    async fn cancel_with(&self, context: &WriteContext, id: &Id, cascade: Cascade) -> Result<Cancelled, StoreError> {
         let id = id.clone();
-        self.write(BatchOrder::First, async move |tx| cancel::one(tx, &id, cascade).await).await
+        self.write_for(context, BatchOrder::First, async move |tx| cancel::one(tx, &id, cascade).await).await
     }
 
-    async fn retry(&self, id: &Id, policies: Arc<RetryPolicies>, steps: DropSteps) -> Result<Retried, StoreError> {
+    async fn retry(
+        &self,
+        context: &WriteContext,
+        id: &Id,
+        policies: Arc<RetryPolicies>,
+        steps: DropSteps,
+    ) -> Result<Retried, StoreError> {
         let id = id.clone();
-        self.write(BatchOrder::First, async move |tx| retry::one(tx, &id, &policies, &steps).await).await
+        self.write_for(context, BatchOrder::First, async move |tx| retry::one(tx, &id, &policies, &steps).await).await
     }
 
     async fn retry_each(
         &self,
+        context: &WriteContext,
         ids: Vec<Id>,
         policies: Arc<RetryPolicies>,
         steps: DropSteps,
     ) -> Result<Vec<Retried>, StoreError> {
         let order = BatchOrder::to_change(ids.len());
-        self.write(order, async move |tx| retry::each(tx, &ids, &policies, &steps).await).await
+        self.write_for(context, order, async move |tx| retry::each(tx, &ids, &policies, &steps).await).await
     }
 
     async fn retry_with(
         &self,
+        context: &WriteContext,
         id: &Id,
         policies: Arc<RetryPolicies>,
         steps: DropSteps,
@@ -45,7 +53,7 @@ impl<E: Engine> Admin for E {
     ) -> Result<Retried, StoreError> {
         let id = id.clone();
         let edit = Edit { payload: Some(payload), ..Edit::default() };
-        self.write(BatchOrder::First, async move |tx| {
+        self.write_for(context, BatchOrder::First, async move |tx| {
             let retried = retry::one(tx, &id, &policies, &steps).await?;
             if matches!(retried, Retried::From(_)) {
                 edit::edit(tx, &id, &edit).await?;
@@ -55,34 +63,41 @@ impl<E: Engine> Admin for E {
         .await
     }
 
-    async fn edit(&self, id: &Id, edit: Edit) -> Result<Edited, StoreError> {
+    async fn edit(&self, context: &WriteContext, id: &Id, edit: Edit) -> Result<Edited, StoreError> {
         let id = id.clone();
-        self.write(BatchOrder::First, async move |tx| edit::edit(tx, &id, &edit).await).await
+        self.write_for(context, BatchOrder::First, async move |tx| edit::edit(tx, &id, &edit).await).await
     }
 
     async fn cancel_many(
         &self,
+        context: &WriteContext,
         jobs: Vec<JobRef>,
         from: Vec<Status>,
         cascade: Cascade,
     ) -> Result<BulkResult, StoreError> {
         let order = BatchOrder::to_change(jobs.len());
-        self.write(order, async move |tx| cancel::many(tx, &jobs, &from, cascade).await).await
+        self.write_for(context, order, async move |tx| cancel::many(tx, &jobs, &from, cascade).await).await
     }
 
     async fn retry_many(
         &self,
+        context: &WriteContext,
         jobs: Vec<JobRef>,
         from: Vec<Status>,
         policies: Arc<RetryPolicies>,
         steps: DropSteps,
     ) -> Result<BulkResult, StoreError> {
         let order = BatchOrder::to_change(jobs.len());
-        self.write(order, async move |tx| retry::many(tx, &jobs, &from, &policies, &steps).await).await
+        self.write_for(context, order, async move |tx| retry::many(tx, &jobs, &from, &policies, &steps).await).await
     }
 
-    async fn delete_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError> {
-        self.delete_jobs(jobs, from).await
+    async fn delete_many(
+        &self,
+        context: &WriteContext,
+        jobs: Vec<JobRef>,
+        from: Vec<Status>,
+    ) -> Result<Deleted, StoreError> {
+        self.delete_jobs(context, jobs, from).await
     }
 
     async fn erase_deleted(&self) {
@@ -91,15 +106,16 @@ impl<E: Engine> Admin for E {
 
     async fn pause(
         &self,
+        context: &WriteContext,
         scope: PauseScope,
         length: Option<Duration>,
         reason: Option<String>,
     ) -> Result<Pause, StoreError> {
         let pause = async move |tx: &dyn Tx| types::pause(tx, &scope, length, reason.as_deref()).await;
-        self.write_for_tenants(BatchOrder::First, pause).await
+        self.write_for(context, BatchOrder::First, pause).await
     }
 
-    async fn resume(&self, scope: PauseScope) -> Result<Option<Pause>, StoreError> {
-        self.write(BatchOrder::First, async move |tx| types::resume(tx, &scope).await).await
+    async fn resume(&self, context: &WriteContext, scope: PauseScope) -> Result<Option<Pause>, StoreError> {
+        self.write_for(context, BatchOrder::First, async move |tx| types::resume(tx, &scope).await).await
     }
 }

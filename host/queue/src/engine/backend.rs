@@ -1,17 +1,15 @@
 //! The interface that each database backend implements.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 
 use crate::liveness::workers::Workers;
-use crate::model::tenant::required_tenants;
-use crate::ops::tenants::rows;
 use crate::sql::{self, Tx};
 use crate::{
     Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, NewJob, Overview,
-    Pruned, Receipt, RetentionByType, Status, Storage, StoreError, Timestamp,
+    Pruned, Receipt, RetentionByType, Status, Storage, StoreError, Timestamp, WriteContext,
 };
 
 /// The position of a write within a batch of writes that share a transaction. Writes run in the order of the variants.
@@ -63,27 +61,24 @@ pub(crate) trait Engine: Send + Sync + 'static {
     /// Runs `operation` on a read-only snapshot.
     async fn read<T: Send + 'static>(&self, operation: impl Operation<T>) -> Result<T, StoreError>;
 
-    /// Runs `operation` in the next write transaction, and returns after the commit.
-    async fn write<T: Send + 'static>(&self, order: BatchOrder, operation: impl Operation<T>) -> Result<T, StoreError>;
-
-    /// Like [`write`](Self::write), but first checks the tenants that the caller [requires](crate::requiring_tenants).
-    async fn write_for_tenants<T: Send + 'static>(
+    /// Runs `operation` in the next write transaction, on the conditions of `context`, and returns after the commit.
+    async fn write_for<T: Send + 'static>(
         &self,
+        context: &WriteContext,
         order: BatchOrder,
         operation: impl Operation<T>,
-    ) -> Result<T, StoreError> {
-        let tenants = required_tenants();
-        self.write(order, async move |tx| {
-            rows::require(tx, &tenants).await?;
-            operation(tx).await
-        })
-        .await
+    ) -> Result<T, StoreError>;
+
+    /// Like [`write_for`](Self::write_for), for a write that takes no context from its caller.
+    async fn write<T: Send + 'static>(&self, order: BatchOrder, operation: impl Operation<T>) -> Result<T, StoreError> {
+        self.write_for(WriteContext::local(), order, operation).await
     }
 
-    /// Like [`write`](Self::write), but doesn't wait for jobs that another transaction has locked. The items for those
-    /// jobs are written in the background, and aren't part of the result.
+    /// Like [`write_for`](Self::write_for), but doesn't wait for jobs that another transaction has locked. The items for
+    /// those jobs are written in the background, and aren't part of the result.
     async fn write_without_waiting<I: Clone + Send + Sync + 'static, T: Send + 'static>(
         &self,
+        context: &WriteContext,
         items: Vec<I>,
         job_of: JobOf<I>,
         operation: impl ListOperation<I, T>,
@@ -108,9 +103,10 @@ pub(crate) trait Engine: Send + Sync + 'static {
     /// lock, or `None` on SQLite and behind a connection pooler.
     fn session_key(&self) -> Option<i64>;
 
-    /// Adds the jobs in one transaction, and returns a result for each. Implements
-    /// [`Producer::enqueue`](crate::Producer::enqueue).
-    async fn insert_jobs(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
+    /// Implements [`Producer::enqueue`](crate::Producer::enqueue) for a caller that requires no tenants. Such calls are
+    /// combined with others in the same batch.
+    async fn insert_jobs(&self, lock_deadline: Option<Instant>, jobs: Vec<NewJob>)
+    -> Result<Vec<Enqueued>, StoreError>;
 
     /// Implements [`Executor::claim`](crate::Executor::claim).
     async fn lease_jobs(&self, claim: Claim) -> Result<Claims, StoreError>;
@@ -121,7 +117,12 @@ pub(crate) trait Engine: Send + Sync + 'static {
     async fn complete_plain(&self, receipt: Receipt, result: String) -> Result<AttemptWrite, StoreError>;
 
     /// Implements [`Admin::delete_many`](crate::Admin::delete_many).
-    async fn delete_jobs(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError>;
+    async fn delete_jobs(
+        &self,
+        context: &WriteContext,
+        jobs: Vec<JobRef>,
+        from: Vec<Status>,
+    ) -> Result<Deleted, StoreError>;
 
     /// Deletes up to `limit` finished jobs for [`Maintenance::prune`](crate::Maintenance::prune).
     async fn delete_old_jobs(&self, retention: RetentionByType, limit: usize) -> Result<Pruned, StoreError>;

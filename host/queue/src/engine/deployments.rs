@@ -6,16 +6,18 @@ use super::backend::{BatchOrder, Engine};
 use crate::ops::fleet::deployments;
 use crate::{
     Deployed, DeployedVersion, Deployment, Deployments, Digest, JobType, NewDeployment, StoreError, TypePattern,
+    WriteContext,
 };
 
 #[async_trait]
 impl<E: Engine> Deployments for E {
-    async fn deploy(&self, deployment: NewDeployment) -> Result<Deployed, StoreError> {
-        self.write_for_tenants(BatchOrder::First, async move |tx| deployments::deploy(tx, &deployment).await).await
+    async fn deploy(&self, context: &WriteContext, deployment: NewDeployment) -> Result<Deployed, StoreError> {
+        self.write_for(context, BatchOrder::First, async move |tx| deployments::deploy(tx, &deployment).await).await
     }
 
-    async fn undeploy(&self, job_type: JobType, newest: Digest) -> Result<bool, StoreError> {
-        self.write(BatchOrder::First, async move |tx| deployments::undeploy(tx, &job_type, newest).await).await
+    async fn undeploy(&self, context: &WriteContext, job_type: JobType, newest: Digest) -> Result<bool, StoreError> {
+        self.write_for(context, BatchOrder::First, async move |tx| deployments::undeploy(tx, &job_type, newest).await)
+            .await
     }
 
     async fn deployments(&self, job_type: JobType) -> Result<Vec<Deployment>, StoreError> {

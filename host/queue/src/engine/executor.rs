@@ -11,7 +11,7 @@ use crate::sql::Tx;
 use crate::{
     AttemptFailure, AttemptWrite, Claim, Claims, CrashRecorder, Executor, ExternalAttempt, Lease, LeaseState, LongPoll,
     NewJob, Progress, Receipt, StaleLease, StepBegin, StepFail, StepFinish, StepWait, StepWrite, StoreError,
-    StoredStep, WaitReply, WorkerName,
+    StoredStep, WaitReply, WorkerName, WriteContext,
 };
 
 #[async_trait]
@@ -42,7 +42,8 @@ impl<E: Engine> Executor for E {
             let stale = set_aside::each(tx, "renew its lease", leases, |lease| lease.job, renew_some).await?;
             Ok((stale, leases.len()))
         };
-        let (stale, checked) = self.write_without_waiting(leases.clone(), |lease| lease.job, renew).await?;
+        let (stale, checked) =
+            self.write_without_waiting(WriteContext::local(), leases.clone(), |lease| lease.job, renew).await?;
         if checked == leases.len() {
             return Ok(stale);
         }
@@ -62,30 +63,30 @@ impl<E: Engine> Executor for E {
         self.read(async move |tx| running::of_same_worker(tx, &claim).await).await
     }
 
-    async fn save_progress(&self, progress: Vec<Progress>) -> Result<(), StoreError> {
+    async fn save_progress(&self, context: &WriteContext, progress: Vec<Progress>) -> Result<(), StoreError> {
         let save = async |tx: &dyn Tx, progress: &[Progress]| heartbeat::save_progress(tx, progress).await;
-        self.write_without_waiting(progress, |progress| progress.lease.job, save).await
+        self.write_without_waiting(context, progress, |progress| progress.lease.job, save).await
     }
 
     async fn load_steps(&self, lease: Lease) -> Result<Option<Vec<StoredStep>>, StoreError> {
         self.read(async move |tx| steps::load(tx, &lease).await).await
     }
 
-    async fn begin_step(&self, step: StepBegin) -> Result<StepWrite, StoreError> {
-        self.write(BatchOrder::Row(step.lease.job), async move |tx| steps::begin(tx, &step).await).await
+    async fn begin_step(&self, context: &WriteContext, step: StepBegin) -> Result<StepWrite, StoreError> {
+        self.write_for(context, BatchOrder::Row(step.lease.job), async move |tx| steps::begin(tx, &step).await).await
     }
 
-    async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError> {
+    async fn finish_step(&self, context: &WriteContext, step: StepFinish) -> Result<StepWrite, StoreError> {
         let order = if step.follow_ups.is_empty() { BatchOrder::Row(step.lease.job) } else { BatchOrder::First };
-        self.write(order, async move |tx| steps::finish(tx, &step).await).await
+        self.write_for(context, order, async move |tx| steps::finish(tx, &step).await).await
     }
 
-    async fn fail_step(&self, step: StepFail) -> Result<StepWrite, StoreError> {
-        self.write(BatchOrder::Row(step.lease.job), async move |tx| steps::fail(tx, &step).await).await
+    async fn fail_step(&self, context: &WriteContext, step: StepFail) -> Result<StepWrite, StoreError> {
+        self.write_for(context, BatchOrder::Row(step.lease.job), async move |tx| steps::fail(tx, &step).await).await
     }
 
-    async fn wait(&self, wait: StepWait) -> Result<WaitReply, StoreError> {
-        self.write(BatchOrder::First, async move |tx| waits::wait(tx, &wait).await).await
+    async fn wait(&self, context: &WriteContext, wait: StepWait) -> Result<WaitReply, StoreError> {
+        self.write_for(context, BatchOrder::First, async move |tx| waits::wait(tx, &wait).await).await
     }
 
     async fn abort_suspended(&self, lease: Lease, error: String) -> Result<AttemptWrite, StoreError> {
@@ -105,14 +106,24 @@ impl<E: Engine> Executor for E {
             .await
     }
 
-    async fn fail(&self, receipt: Receipt, failure: AttemptFailure) -> Result<AttemptWrite, StoreError> {
+    async fn fail(
+        &self,
+        context: &WriteContext,
+        receipt: Receipt,
+        failure: AttemptFailure,
+    ) -> Result<AttemptWrite, StoreError> {
         let order = BatchOrder::Row(receipt.lease.job);
-        self.write(order, async move |tx| end_attempt::fail(tx, &receipt, &failure).await).await
+        self.write_for(context, order, async move |tx| end_attempt::fail(tx, &receipt, &failure).await).await
     }
 
-    async fn snooze(&self, receipt: Receipt, delay: Duration) -> Result<AttemptWrite, StoreError> {
+    async fn snooze(
+        &self,
+        context: &WriteContext,
+        receipt: Receipt,
+        delay: Duration,
+    ) -> Result<AttemptWrite, StoreError> {
         let order = BatchOrder::Row(receipt.lease.job);
-        self.write(order, async move |tx| end_attempt::snooze(tx, &receipt, delay).await).await
+        self.write_for(context, order, async move |tx| end_attempt::snooze(tx, &receipt, delay).await).await
     }
 
     async fn requeue(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError> {

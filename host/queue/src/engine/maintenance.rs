@@ -22,7 +22,7 @@ use crate::ops::set_aside;
 use crate::sql::Tx;
 use crate::{
     Expired, HookAdvance, JobType, Lifetime, Maintenance, PendingHookEvents, Pruned, Rescued, RetentionByType,
-    RunningAttempt, Selected, StoreError, Timestamp, TypeLimits, TypeOverview, TypePattern,
+    RunningAttempt, Selected, StoreError, Timestamp, TypeLimits, TypeOverview, TypePattern, WriteContext,
 };
 
 #[async_trait]
@@ -84,7 +84,7 @@ impl<E: Engine> Maintenance for E {
         self.read(async move |tx| old::prunable(tx, &retention).await).await
     }
 
-    async fn set_limits(&self, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError> {
+    async fn set_limits(&self, context: &WriteContext, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError> {
         let wanted = limits.clone();
         if self.read(async move |tx| types::has_limits(tx, &wanted).await).await? {
             return Ok(());
@@ -93,7 +93,7 @@ impl<E: Engine> Maintenance for E {
             types::set_limits(tx, &limits).await?;
             daemons::revise_shared_settings(tx).await
         };
-        self.write_for_tenants(BatchOrder::First, write).await
+        self.write_for(context, BatchOrder::First, write).await
     }
 
     async fn lifetimes(&self) -> Result<BTreeMap<TypePattern, Lifetime>, StoreError> {

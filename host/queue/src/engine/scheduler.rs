@@ -6,7 +6,7 @@ use super::backend::{BatchOrder, Engine};
 use crate::ops::fleet::schedules;
 use crate::{
     DueSchedules, NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Scheduler, Schedules,
-    StoreError, Tick, Ticked, TypeSet,
+    StoreError, Tick, Ticked, TypeSet, WriteContext,
 };
 
 #[async_trait]
@@ -36,8 +36,12 @@ impl<E: Engine> Scheduler for E {
         self.read(async move |tx| schedules::find(tx, &name).await).await
     }
 
-    async fn put_schedule(&self, schedule: NewSchedule) -> Result<Result<bool, ScheduleRefusal>, StoreError> {
-        self.write_for_tenants(BatchOrder::First, async move |tx| schedules::put(tx, &schedule).await).await
+    async fn put_schedule(
+        &self,
+        context: &WriteContext,
+        schedule: NewSchedule,
+    ) -> Result<Result<bool, ScheduleRefusal>, StoreError> {
+        self.write_for(context, BatchOrder::First, async move |tx| schedules::put(tx, &schedule).await).await
     }
 
     async fn delete_schedule(

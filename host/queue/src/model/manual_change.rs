@@ -9,7 +9,7 @@ use crate::{DropSteps, Due, Group, Payload, Priority, Status, Timestamp};
 pub struct ManualChange {
     /// When the change was made.
     pub time: Timestamp,
-    /// The user and the host, such as `ana@web-1`. See [`acting_for`](crate::acting_for).
+    /// The user and the host, such as `ana@web-1`. See [`WriteContext::author`](crate::WriteContext::author).
     pub who: String,
     /// `retried`, `cancelled`, `edited` or `deleted`.
     pub action: String,

@@ -1,7 +1,6 @@
 //! The data that a queue stores and returns. The main types are re-exported from the crate root.
 
 pub(crate) mod attempt;
-pub mod author;
 pub(crate) mod claim;
 pub(crate) mod daemon;
 pub(crate) mod deployment;
@@ -25,8 +24,9 @@ pub(crate) mod settings_report;
 pub(crate) mod signal;
 pub mod stats;
 pub(crate) mod step;
-pub mod tenant;
+pub(crate) mod tenant;
 pub(crate) mod value;
 pub(crate) mod version;
 pub(crate) mod wait;
 pub(crate) mod waiting_types;
+pub(crate) mod write_context;

@@ -67,20 +67,3 @@ pub struct TenantChanges {
     /// Whether a tenant has been removed. Any tenant that isn't listed then no longer exists.
     pub is_complete: bool,
 }
-
-tokio::task_local! {
-    static REQUIRED: Vec<TenantName>;
-}
-
-/// Runs `work`, in which enqueues, deployments, new schedules, pauses and new limits fail with
-/// [`StoreError::Refused`](crate::StoreError::Refused) if one of `tenants` is being erased or no longer exists.
-///
-/// The check is part of each write's transaction, so a write can't add rows after an erasure has passed them.
-pub async fn requiring_tenants<T>(tenants: Vec<TenantName>, work: impl Future<Output = T>) -> T {
-    REQUIRED.scope(tenants, work).await
-}
-
-/// Returns the tenants that the writes of the current task [require](requiring_tenants).
-pub fn required_tenants() -> Vec<TenantName> {
-    REQUIRED.try_with(Vec::clone).unwrap_or_default()
-}

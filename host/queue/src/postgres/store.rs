@@ -27,7 +27,7 @@ use crate::ops::retention::delete;
 use crate::sql::{Tx, column};
 use crate::{
     Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, ManualClock, NewJob,
-    OpenMode, Overview, Pruned, Receipt, RetentionByType, Status, Storage, Store, StoreError, Timestamp,
+    OpenMode, Overview, Pruned, Receipt, RetentionByType, Status, Storage, Store, StoreError, Timestamp, WriteContext,
 };
 
 /// An enqueue of more jobs than this gets a connection of its own. It then doesn't delay claims and completions, and the
@@ -91,12 +91,18 @@ impl Engine for PostgresStore {
         Ok(result)
     }
 
-    async fn write<T: Send + 'static>(&self, order: BatchOrder, operation: impl Operation<T>) -> Result<T, StoreError> {
-        self.writer.write(order, operation, async |db, operation| Ok(operation(db).await?)).await
+    async fn write_for<T: Send + 'static>(
+        &self,
+        context: &WriteContext,
+        order: BatchOrder,
+        operation: impl Operation<T>,
+    ) -> Result<T, StoreError> {
+        self.writer.write_for(context, order, operation, async |db, operation| Ok(operation(db).await?)).await
     }
 
     async fn write_without_waiting<I: Clone + Send + Sync + 'static, T: Send + 'static>(
         &self,
+        context: &WriteContext,
         items: Vec<I>,
         job_of: JobOf<I>,
         operation: impl ListOperation<I, T>,
@@ -106,10 +112,10 @@ impl Engine for PostgresStore {
             let (later, now): (Vec<I>, Vec<I>) = items.iter().cloned().partition(|item| locked.contains(&job_of(item)));
             Ok((operation(tx, &now).await?, later))
         };
-        let (result, later) = self.write(BatchOrder::First, unlocked).await?;
+        let (result, later) = self.write_for(context, BatchOrder::First, unlocked).await?;
         for item in later {
             let write = async move |db: &Session, items: &[I; 1]| Ok(operation(db, items).await.map(drop)?);
-            self.writer.write_in_background([item], write);
+            self.writer.write_in_background(context, [item], write);
         }
         Ok(result)
     }
@@ -137,13 +143,13 @@ impl Engine for PostgresStore {
         self.session_key.map(SessionKey::number)
     }
 
-    async fn insert_jobs(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
+    async fn insert_jobs(&self, _: Option<Instant>, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
         let enqueue = async |db: &Session, calls: &[Vec<NewJob>]| Ok(enqueue::enqueue_calls(db, calls).await?);
         self.writer.write_joined(self.order_to_enqueue(jobs.len()), jobs, enqueue).await
     }
 
     async fn lease_jobs(&self, claim: Claim) -> Result<Claims, StoreError> {
-        self.writer.write(BatchOrder::Last, claim, claim::claim).await
+        self.writer.write_for(WriteContext::local(), BatchOrder::Last, claim, claim::claim).await
     }
 
     fn start_long_poll(&self, claim: LongPoll) {
@@ -155,12 +161,17 @@ impl Engine for PostgresStore {
         self.writer.write_joined(BatchOrder::Complete, (receipt, result), complete).await
     }
 
-    async fn delete_jobs(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError> {
+    async fn delete_jobs(
+        &self,
+        context: &WriteContext,
+        jobs: Vec<JobRef>,
+        from: Vec<Status>,
+    ) -> Result<Deleted, StoreError> {
         let delete = async |db: &Session, (jobs, from): &(Vec<JobRef>, Vec<Status>)| {
             Ok(delete::many(db, jobs, from, async |jobs, deletion| Ok(prune::delete(db, jobs, deletion).await?))
                 .await?)
         };
-        self.writer.write(BatchOrder::First, (jobs, from), delete).await
+        self.writer.write_for(context, BatchOrder::First, (jobs, from), delete).await
     }
 
     async fn delete_old_jobs(&self, retention: RetentionByType, limit: usize) -> Result<Pruned, StoreError> {

@@ -2,7 +2,7 @@
 
 use std::path;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 
@@ -30,7 +30,7 @@ use crate::ops::query::counts;
 use crate::ops::retention::delete;
 use crate::{
     Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, ManualClock, NewJob,
-    Overview, Pruned, Receipt, RetentionByType, Status, Storage, Store, StoreError, Timestamp,
+    Overview, Pruned, Receipt, RetentionByType, Status, Storage, Store, StoreError, Timestamp, WriteContext,
 };
 
 /// A queue in a SQLite file. It can be shared between tasks, and must be used inside a tokio runtime.
@@ -140,18 +140,24 @@ impl Engine for SqliteStore {
         self.readers.read(move |db| block_on(operation(db))).await
     }
 
-    async fn write<T: Send + 'static>(&self, order: BatchOrder, operation: impl Operation<T>) -> Result<T, StoreError> {
-        self.writer.write(order, operation, |db, operation| block_on(operation(db))).await
+    async fn write_for<T: Send + 'static>(
+        &self,
+        context: &WriteContext,
+        order: BatchOrder,
+        operation: impl Operation<T>,
+    ) -> Result<T, StoreError> {
+        self.writer.write_for(context, order, operation, |db, operation| block_on(operation(db))).await
     }
 
     /// SQLite has no row locks, so all items are written at once.
     async fn write_without_waiting<I: Clone + Send + Sync + 'static, T: Send + 'static>(
         &self,
+        context: &WriteContext,
         items: Vec<I>,
         _: JobOf<I>,
         operation: impl ListOperation<I, T>,
     ) -> Result<T, StoreError> {
-        self.write(BatchOrder::First, async move |tx| operation(tx, &items).await).await
+        self.write_for(context, BatchOrder::First, async move |tx| operation(tx, &items).await).await
     }
 
     fn order_to_enqueue(&self, _: usize) -> BatchOrder {
@@ -170,9 +176,15 @@ impl Engine for SqliteStore {
         None
     }
 
-    async fn insert_jobs(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
+    async fn insert_jobs(
+        &self,
+        lock_deadline: Option<Instant>,
+        jobs: Vec<NewJob>,
+    ) -> Result<Vec<Enqueued>, StoreError> {
         self.writer
-            .write_joined(BatchOrder::Enqueue, jobs, |db, calls| block_on(enqueue::enqueue_calls(db, calls)))
+            .write_joined(lock_deadline, BatchOrder::Enqueue, jobs, |db, calls| {
+                block_on(enqueue::enqueue_calls(db, calls))
+            })
             .await
     }
 
@@ -187,18 +199,25 @@ impl Engine for SqliteStore {
     async fn complete_plain(&self, receipt: Receipt, result: String) -> Result<AttemptWrite, StoreError> {
         let call = (receipt, result);
         self.writer
-            .write_joined(BatchOrder::Complete, call, |db, calls| block_on(end_attempt::complete_calls(db, calls)))
+            .write_joined(None, BatchOrder::Complete, call, |db, calls| {
+                block_on(end_attempt::complete_calls(db, calls))
+            })
             .await
     }
 
-    async fn delete_jobs(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError> {
+    async fn delete_jobs(
+        &self,
+        context: &WriteContext,
+        jobs: Vec<JobRef>,
+        from: Vec<Status>,
+    ) -> Result<Deleted, StoreError> {
         let delete = |db: &Session<'_>, (jobs, from): &(Vec<JobRef>, Vec<Status>)| {
             let referrers = Referrers::find(db)?;
             block_on(delete::many(db, jobs, from, async |jobs, deletion| {
                 Ok(prune::delete(db, &referrers, jobs, deletion)?)
             }))
         };
-        let deleted = self.writer.write(BatchOrder::First, (jobs, from), delete).await?;
+        let deleted = self.writer.write_for(context, BatchOrder::First, (jobs, from), delete).await?;
         // The jobs are gone even if this fails, and the next prune tries again.
         while room::is_scarce(&self.files.sizes()) && self.return_free_pages().await.unwrap_or(false) {}
         Ok(deleted)

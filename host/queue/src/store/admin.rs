@@ -7,7 +7,7 @@ use async_trait::async_trait;
 
 use crate::{
     BulkResult, Cancelled, Deleted, DropSteps, Edit, Edited, Id, JobRef, Pause, PauseScope, Payload, Retried,
-    RetryPolicies, Status, StoreError,
+    RetryPolicies, Status, StoreError, WriteContext,
 };
 
 /// The jobs that are cancelled together with a job. The same applies to each of them in turn. A job that another
@@ -38,19 +38,25 @@ pub trait Admin: Send + Sync + 'static {
     /// usage and logs to that attempt.
     ///
     /// The jobs that its handler is waiting for are cancelled too.
-    async fn cancel(&self, id: &Id) -> Result<Cancelled, StoreError> {
-        self.cancel_with(id, Cascade::Awaited).await
+    async fn cancel(&self, context: &WriteContext, id: &Id) -> Result<Cancelled, StoreError> {
+        self.cancel_with(context, id, Cascade::Awaited).await
     }
 
     /// Like [`cancel`](Self::cancel), but `cascade` says which other jobs are cancelled too.
-    async fn cancel_with(&self, id: &Id, cascade: Cascade) -> Result<Cancelled, StoreError>;
+    async fn cancel_with(&self, context: &WriteContext, id: &Id, cascade: Cascade) -> Result<Cancelled, StoreError>;
 
     /// Makes a failed, dead or cancelled job pending and due now, with at least one attempt left.
     ///
     /// `policies` supplies the attempt limit for jobs without their own. `steps` are deleted in the same transaction.
     /// A failed step, or a wait that found a job dead or cancelled, may be
     /// [reopened](crate::policy::rerun::is_reopened).
-    async fn retry(&self, id: &Id, policies: Arc<RetryPolicies>, steps: DropSteps) -> Result<Retried, StoreError>;
+    async fn retry(
+        &self,
+        context: &WriteContext,
+        id: &Id,
+        policies: Arc<RetryPolicies>,
+        steps: DropSteps,
+    ) -> Result<Retried, StoreError>;
 
     /// Like [`retry`](Self::retry), for several jobs in one transaction. If `ids` has both a parent and its child, the
     /// child therefore can't start before the parent has been retried.
@@ -58,6 +64,7 @@ pub trait Admin: Send + Sync + 'static {
     /// Returns the results in the order of `ids`.
     async fn retry_each(
         &self,
+        context: &WriteContext,
         ids: Vec<Id>,
         policies: Arc<RetryPolicies>,
         steps: DropSteps,
@@ -66,6 +73,7 @@ pub trait Admin: Send + Sync + 'static {
     /// Like [`retry`](Self::retry), but also replaces the payload in the same transaction.
     async fn retry_with(
         &self,
+        context: &WriteContext,
         id: &Id,
         policies: Arc<RetryPolicies>,
         steps: DropSteps,
@@ -74,11 +82,12 @@ pub trait Admin: Send + Sync + 'static {
 
     /// Changes the fields of a pending or failed job that are set in `edit`, and keeps the rest. If the job is
     /// asleep, a new due time also becomes the end of its next sleep.
-    async fn edit(&self, id: &Id, edit: Edit) -> Result<Edited, StoreError>;
+    async fn edit(&self, context: &WriteContext, id: &Id, edit: Edit) -> Result<Edited, StoreError>;
 
     /// Cancels each job in `jobs` whose status is still in `from`, in one transaction. See [`cancel`](Self::cancel).
     async fn cancel_many(
         &self,
+        context: &WriteContext,
         jobs: Vec<JobRef>,
         from: Vec<Status>,
         cascade: Cascade,
@@ -87,6 +96,7 @@ pub trait Admin: Send + Sync + 'static {
     /// Retries each job in `jobs` whose status is still in `from`, in one transaction. See [`retry`](Self::retry).
     async fn retry_many(
         &self,
+        context: &WriteContext,
         jobs: Vec<JobRef>,
         from: Vec<Status>,
         policies: Arc<RetryPolicies>,
@@ -96,7 +106,12 @@ pub trait Admin: Send + Sync + 'static {
     /// Deletes each job in `jobs` whose status is in `from`, with its attempts, logs and steps, in one transaction.
     ///
     /// Running jobs are never deleted. Deleted data may remain on disk until [`erase_deleted`](Self::erase_deleted).
-    async fn delete_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError>;
+    async fn delete_many(
+        &self,
+        context: &WriteContext,
+        jobs: Vec<JobRef>,
+        from: Vec<Status>,
+    ) -> Result<Deleted, StoreError>;
 
     /// Erases leftover data of deleted jobs from the database files. Gives up after a second if readers block it.
     async fn erase_deleted(&self);
@@ -107,11 +122,12 @@ pub trait Admin: Send + Sync + 'static {
     /// now in effect.
     async fn pause(
         &self,
+        context: &WriteContext,
         scope: PauseScope,
         length: Option<Duration>,
         reason: Option<String>,
     ) -> Result<Pause, StoreError>;
 
     /// Ends the pause of `scope` and returns it, or returns `None` if `scope` isn't paused.
-    async fn resume(&self, scope: PauseScope) -> Result<Option<Pause>, StoreError>;
+    async fn resume(&self, context: &WriteContext, scope: PauseScope) -> Result<Option<Pause>, StoreError>;
 }

@@ -2,17 +2,19 @@
 
 use async_trait::async_trait;
 
-use crate::{Deployed, DeployedVersion, Deployment, Digest, JobType, NewDeployment, StoreError, TypePattern};
+use crate::{
+    Deployed, DeployedVersion, Deployment, Digest, JobType, NewDeployment, StoreError, TypePattern, WriteContext,
+};
 
 /// Stores the latest [`Deployment::KEPT`] versions of each deployed job type.
 #[async_trait]
 pub trait Deployments: Send + Sync + 'static {
     /// Stores a new version of a type, and deletes its oldest one if there are too many.
-    async fn deploy(&self, deployment: NewDeployment) -> Result<Deployed, StoreError>;
+    async fn deploy(&self, context: &WriteContext, deployment: NewDeployment) -> Result<Deployed, StoreError>;
 
     /// Deletes all versions of a type, and the type's limits. Its jobs are kept. Returns `false`, and
     /// changes nothing, unless the type's newest version has the digest `newest`.
-    async fn undeploy(&self, job_type: JobType, newest: Digest) -> Result<bool, StoreError>;
+    async fn undeploy(&self, context: &WriteContext, job_type: JobType, newest: Digest) -> Result<bool, StoreError>;
 
     /// Returns the versions of a type, newest first.
     async fn deployments(&self, job_type: JobType) -> Result<Vec<Deployment>, StoreError>;

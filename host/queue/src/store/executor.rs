@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use crate::{
     AttemptFailure, AttemptWrite, Claim, Claims, Crash, ExternalAttempt, Lease, LeaseState, LongPoll, NewJob, Progress,
     Receipt, StaleLease, StepBegin, StepFail, StepFinish, StepWait, StepWrite, StoreError, StoredStep, WaitReply,
-    WorkerName,
+    WorkerName, WriteContext,
 };
 
 /// Records a worker's crash. It neither allocates nor locks, so a signal handler can call it.
@@ -16,6 +16,7 @@ pub type CrashRecorder = Box<dyn Fn(Crash) + Send + Sync>;
 /// Claims jobs and records their attempts.
 ///
 /// Every write after the claim carries a [`Lease`]. A write with a stale lease is a no-op, and its result says so.
+/// The writes that an external worker can ask for with a lock timeout also take a [`WriteContext`].
 #[async_trait]
 pub trait Executor: Send + Sync + 'static {
     /// Leases due jobs. `claim` says which types to take, and how many jobs of each.
@@ -77,7 +78,7 @@ pub trait Executor: Send + Sync + 'static {
     /// Writes the log lines and progress of running attempts.
     ///
     /// Entries with a stale lease are dropped, except for the log lines of a job that was cancelled.
-    async fn save_progress(&self, progress: Vec<Progress>) -> Result<(), StoreError>;
+    async fn save_progress(&self, context: &WriteContext, progress: Vec<Progress>) -> Result<(), StoreError>;
 
     /// Returns a running job's steps in the order they first began, or `None` if the lease is stale.
     async fn load_steps(&self, lease: Lease) -> Result<Option<Vec<StoredStep>>, StoreError>;
@@ -86,19 +87,19 @@ pub trait Executor: Send + Sync + 'static {
     /// attempt has already begun the try.
     ///
     /// If the step is new, earlier failures with the same parent are marked as [caught](crate::StepRecord::is_caught).
-    async fn begin_step(&self, step: StepBegin) -> Result<StepWrite, StoreError>;
+    async fn begin_step(&self, context: &WriteContext, step: StepBegin) -> Result<StepWrite, StoreError>;
 
     /// Stores the value of a begun step and extends the lease. An existing outcome is never overwritten.
-    async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError>;
+    async fn finish_step(&self, context: &WriteContext, step: StepFinish) -> Result<StepWrite, StoreError>;
 
     /// Stores that a try of a step has failed. Does nothing if the try has already ended.
-    async fn fail_step(&self, step: StepFail) -> Result<StepWrite, StoreError>;
+    async fn fail_step(&self, context: &WriteContext, step: StepFail) -> Result<StepWrite, StoreError>;
 
     /// Waits for the first of several sleeps, signals and sets of jobs. Each is a step. Idempotent.
     ///
     /// All waits are recorded. If any is over, the outcome of the first is stored as its step's value. Otherwise the
     /// reply tells the worker how to suspend the job.
-    async fn wait(&self, wait: StepWait) -> Result<WaitReply, StoreError>;
+    async fn wait(&self, context: &WriteContext, wait: StepWait) -> Result<WaitReply, StoreError>;
 
     /// Makes a pending job dead, if its latest attempt had this lease.
     async fn abort_suspended(&self, lease: Lease, error: String) -> Result<AttemptWrite, StoreError>;
@@ -114,12 +115,22 @@ pub trait Executor: Send + Sync + 'static {
     ) -> Result<AttemptWrite, StoreError>;
 
     /// Records a failed attempt. The job becomes failed if it will be retried, and dead otherwise.
-    async fn fail(&self, receipt: Receipt, failure: AttemptFailure) -> Result<AttemptWrite, StoreError>;
+    async fn fail(
+        &self,
+        context: &WriteContext,
+        receipt: Receipt,
+        failure: AttemptFailure,
+    ) -> Result<AttemptWrite, StoreError>;
 
     /// Makes a running job pending again, due after `delay`. The attempt doesn't count towards the job's limit.
     ///
     /// If the attempt is [waiting](Self::wait) only for jobs, or for something that has since happened, `delay` is ignored.
-    async fn snooze(&self, receipt: Receipt, delay: Duration) -> Result<AttemptWrite, StoreError>;
+    async fn snooze(
+        &self,
+        context: &WriteContext,
+        receipt: Receipt,
+        delay: Duration,
+    ) -> Result<AttemptWrite, StoreError>;
 
     /// Returns a job that a shutdown interrupted to its original position in the queue.
     ///

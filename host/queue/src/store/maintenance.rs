@@ -7,7 +7,7 @@ use async_trait::async_trait;
 
 use crate::{
     Expired, HookAdvance, JobType, Lifetime, PendingHookEvents, Pruned, Rescued, RetentionByType, RunningAttempt,
-    Selected, StoreError, Timestamp, TypeLimits, TypeOverview, TypePattern,
+    Selected, StoreError, Timestamp, TypeLimits, TypeOverview, TypePattern, WriteContext,
 };
 
 /// Keeps the queue healthy. Any number of daemons may call these methods concurrently.
@@ -43,7 +43,7 @@ pub trait Maintenance: Send + Sync + 'static {
     async fn prunable(&self, retention: RetentionByType) -> Result<Selected, StoreError>;
 
     /// Replaces the limits of these types for all daemons. Lowering a limit doesn't stop running jobs.
-    async fn set_limits(&self, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError>;
+    async fn set_limits(&self, context: &WriteContext, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError>;
 
     /// Returns the lifetimes that daemons have stored for the types that they serve.
     async fn lifetimes(&self) -> Result<BTreeMap<TypePattern, Lifetime>, StoreError>;

@@ -6,7 +6,6 @@ pub(crate) mod error;
 pub(crate) mod executor;
 pub(crate) mod fleet;
 pub(crate) mod inspector;
-pub(crate) mod lock_timeout;
 pub(crate) mod long_poll;
 pub(crate) mod maintenance;
 pub(crate) mod manual_clock;

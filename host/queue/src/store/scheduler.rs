@@ -4,7 +4,7 @@ use async_trait::async_trait;
 
 use crate::{
     DueSchedules, NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, StoreError, Tick,
-    Ticked, TypeSet,
+    Ticked, TypeSet, WriteContext,
 };
 
 /// Stores schedules and enqueues their occurrences.
@@ -27,7 +27,11 @@ pub trait Scheduler: Send + Sync + 'static {
     async fn schedule(&self, name: &str) -> Result<Option<Schedule>, StoreError>;
 
     /// Adds or replaces an application's schedule. Returns whether it is new. A paused schedule stays paused.
-    async fn put_schedule(&self, schedule: NewSchedule) -> Result<Result<bool, ScheduleRefusal>, StoreError>;
+    async fn put_schedule(
+        &self,
+        context: &WriteContext,
+        schedule: NewSchedule,
+    ) -> Result<Result<bool, ScheduleRefusal>, StoreError>;
 
     /// Deletes an application's schedule if its job type is in `types`, or `types` is `None`. Returns whether it
     /// existed.

@@ -1,6 +1,6 @@
 //! Groups that have no due job cost a claim nothing, however many there are (I8).
 
-use jobq_queue::{Group, NewJob};
+use jobq_queue::{Group, NewJob, WriteContext};
 
 use crate::store::signals::{send, suspend};
 use crate::store::{HOUR, Queue, claim, due_in, job, next_in};
@@ -15,7 +15,7 @@ fn in_own_group(job: impl Fn() -> NewJob) -> Vec<NewJob> {
 #[test]
 async fn a_worker_sleeps_while_every_group_waits_for_a_signal() {
     let (queue, clock) = Queue::with_clock();
-    queue.store.enqueue(in_own_group(|| job("work"))).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), in_own_group(|| job("work"))).await.unwrap();
     let jobs = queue.claim(GROUPS).await;
     for job in &jobs {
         suspend(&queue, job, Some(HOUR)).await;
@@ -30,7 +30,7 @@ async fn a_worker_sleeps_while_every_group_waits_for_a_signal() {
 #[test]
 async fn a_worker_sleeps_once_it_has_seen_every_delayed_group() {
     let (queue, clock) = Queue::with_clock();
-    queue.store.enqueue(in_own_group(|| due_in(HOUR))).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), in_own_group(|| due_in(HOUR))).await.unwrap();
     for _ in 0..2 {
         assert!(queue.claim(1).await.is_empty());
     }

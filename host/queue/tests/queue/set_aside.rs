@@ -7,7 +7,7 @@ use std::time::Duration;
 use jobq_harness::Backend;
 use jobq_queue::{
     AttemptWrite, Cascade, Claimed, Dependency, DropSteps, Due, Edit, Group, Id, ManualClock, NewJob, Next, Obstacle,
-    OnDuplicate, Progress, Retention, Status, StoreError, Tags, Timestamp,
+    OnDuplicate, Progress, Retention, Status, StoreError, Tags, Timestamp, WriteContext,
 };
 
 use crate::model::backend::{self, Application};
@@ -100,7 +100,10 @@ async fn claims_skip_it_and_say_so_once() {
     for (variant, fault) in variants.into_iter().flat_map(|variant| FAULTS.map(|fault| (variant, fault))) {
         let it = Poisoned::new().await;
         let store = &it.queue.store;
-        store.enqueue([bad(), job("work"), job("work"), job("work")].map(variant).into()).await.unwrap();
+        store
+            .enqueue(WriteContext::local(), [bad(), job("work"), job("work"), job("work")].map(variant).into())
+            .await
+            .unwrap();
         it.poison(fault).await;
         it.wait(HOUR).await;
         let first = store.claim(claim("work", 2)).await.unwrap();
@@ -120,11 +123,14 @@ async fn claims_skip_it_and_say_so_once() {
 async fn a_write_that_rolls_its_transaction_back_fails_alone() {
     let it = Poisoned::new().await;
     let store = &it.queue.store;
-    store.enqueue(vec![bad(), job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![bad(), job("work")]).await.unwrap();
     it.poison(ROLLBACK).await;
     let id = bad().id;
-    let (first, cancelled, last) =
-        tokio::join!(store.enqueue(vec![job("work")]), store.cancel(&id), store.enqueue(vec![job("work")]));
+    let (first, cancelled, last) = tokio::join!(
+        store.enqueue(WriteContext::local(), vec![job("work")]),
+        store.cancel(WriteContext::local(), &id),
+        store.enqueue(WriteContext::local(), vec![job("work")])
+    );
     assert!(cancelled.unwrap_err().to_string().contains("not this one"));
     assert!(first.is_ok() && last.is_ok());
     assert_eq!(it.claim_all().await.len(), 3);
@@ -135,13 +141,13 @@ async fn other_leases_are_renewed_and_rescued() {
     for fault in FAULTS {
         let it = Poisoned::new().await;
         let store = &it.queue.store;
-        store.enqueue(vec![bad(), job("work")]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![bad(), job("work")]).await.unwrap();
         let running = it.claim_all().await;
         it.poison(fault).await;
         let leases = running.iter().map(|job| job.lease.clone());
         let progress =
             leases.clone().map(|lease| Progress { lease, lines: Vec::new(), progress: Some((5, "on".into())) });
-        store.save_progress(progress.collect()).await.unwrap();
+        store.save_progress(WriteContext::local(), progress.collect()).await.unwrap();
         it.wait(HOUR / 2).await;
         assert!(store.renew(leases.collect()).await.unwrap().is_empty());
         assert_eq!(it.set_aside().await, 1, "{fault:?}");
@@ -158,7 +164,7 @@ async fn other_leases_are_renewed_and_rescued() {
 async fn other_results_of_the_same_transaction_are_stored() {
     let it = Poisoned::new().await;
     let store = &it.queue.store;
-    store.enqueue(vec![bad(), job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![bad(), job("work")]).await.unwrap();
     let running = it.claim_all().await;
     it.poison(BUG).await;
     let complete = |job| store.complete(receipt(job), String::new(), Vec::new());
@@ -173,7 +179,10 @@ async fn other_jobs_expire() {
         let it = Poisoned::new().await;
         it.queue
             .store
-            .enqueue([bad(), job("work")].map(|job| NewJob { start_within: Some(HOUR), ..job }).into())
+            .enqueue(
+                WriteContext::local(),
+                [bad(), job("work")].map(|job| NewJob { start_within: Some(HOUR), ..job }).into(),
+            )
             .await
             .unwrap();
         it.poison(fault).await;
@@ -189,7 +198,7 @@ async fn its_siblings_are_released() {
         let it = Poisoned::new().await;
         let parent = it.queue.running().await;
         let child = |job| NewJob { after: vec![Dependency { parent: parent.id.clone(), any_end: false }], ..job };
-        it.queue.store.enqueue([bad(), job("work")].map(child).into()).await.unwrap();
+        it.queue.store.enqueue(WriteContext::local(), [bad(), job("work")].map(child).into()).await.unwrap();
         it.poison(fault).await;
         it.queue.store.complete(receipt(&parent), String::new(), Vec::new()).await.unwrap();
         assert_eq!((it.claim_all().await.len(), it.set_aside().await), (1, 1), "{fault:?}");
@@ -203,14 +212,14 @@ async fn the_end_of_its_attempt_is_refused_rather_than_taken_for_a_lost_lease() 
     for fault in REFUSALS {
         let it = Poisoned::new().await;
         let store = &it.queue.store;
-        store.enqueue(vec![bad()]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![bad()]).await.unwrap();
         let running = it.claim_all().await.remove(0);
         it.poison(fault).await;
         for written in [
             store.complete(receipt(&running), String::new(), Vec::new()).await,
             store.complete(receipt(&running), String::new(), vec![job("work")]).await,
-            store.fail(receipt(&running), failure(Next::Dead)).await,
-            store.snooze(receipt(&running), HOUR).await,
+            store.fail(WriteContext::local(), receipt(&running), failure(Next::Dead)).await,
+            store.snooze(WriteContext::local(), receipt(&running), HOUR).await,
             store.requeue(receipt(&running)).await,
             store.expire_claimed(running.lease.clone()).await,
         ] {
@@ -227,20 +236,20 @@ async fn a_change_that_was_not_made_is_not_reported_as_made() {
         let it = Poisoned::new().await;
         let store = &it.queue.store;
         let id = bad().id;
-        store.enqueue(vec![NewJob { id: id.clone(), ..keyed("key") }]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![NewJob { id: id.clone(), ..keyed("key") }]).await.unwrap();
         it.poison(fault).await;
         let replace =
             || vec![NewJob { priority: 2, on_duplicate: OnDuplicate::Replace { max_wait: None }, ..keyed("key") }];
         let mut results = vec![
-            store.cancel(&id).await.map(drop),
-            store.edit(&id, Edit { priority: Some(1), ..Edit::default() }).await.map(drop),
-            store.enqueue(replace()).await.map(drop),
+            store.cancel(WriteContext::local(), &id).await.map(drop),
+            store.edit(WriteContext::local(), &id, Edit { priority: Some(1), ..Edit::default() }).await.map(drop),
+            store.enqueue(WriteContext::local(), replace()).await.map(drop),
         ];
         it.cure().await;
-        store.fail(receipt(&it.claim_all().await[0]), failure(Next::Retry(HOUR))).await.unwrap();
+        store.fail(WriteContext::local(), receipt(&it.claim_all().await[0]), failure(Next::Retry(HOUR))).await.unwrap();
         it.poison(fault).await;
-        results.push(store.retry(&id, policies(), DropSteps::default()).await.map(drop));
-        results.push(store.enqueue(replace()).await.map(drop));
+        results.push(store.retry(WriteContext::local(), &id, policies(), DropSteps::default()).await.map(drop));
+        results.push(store.enqueue(WriteContext::local(), replace()).await.map(drop));
         assert!(results.iter().all(|result| matches!(result, Err(StoreError::Refused(_)))), "{fault:?}: {results:?}");
     }
 }
@@ -251,8 +260,11 @@ async fn a_job_that_a_trigger_drops_is_not_reported_as_enqueued() {
     let (sqlite, postgres) = trigger("INSERT", "new", IGNORE);
     it.application.execute(&sqlite, &postgres).await;
     let store = &it.queue.store;
-    let (dropped, other) = tokio::join!(store.enqueue(vec![job("work"), bad()]), store.enqueue(vec![job("work")]));
-    let keyed = store.enqueue(vec![NewJob { id: bad().id, ..keyed("key") }]).await;
+    let (dropped, other) = tokio::join!(
+        store.enqueue(WriteContext::local(), vec![job("work"), bad()]),
+        store.enqueue(WriteContext::local(), vec![job("work")])
+    );
+    let keyed = store.enqueue(WriteContext::local(), vec![NewJob { id: bad().id, ..keyed("key") }]).await;
     for refused in [dropped, keyed] {
         assert!(refused.as_ref().is_err_and(|error| error.to_string().contains("a trigger")), "{refused:?}");
     }
@@ -275,8 +287,8 @@ async fn a_trigger_may_skip_an_update_that_changes_nothing() {
         let tags = Tags::stored(r#"{"a":"b"}"#);
         let start_within = Some(HOUR);
         let job = NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, tags, start_within, ..keyed("key") };
-        let id = store.enqueue(vec![job]).await.unwrap()[0].id().clone();
-        store.edit(&id, Edit { priority: Some(0), ..Edit::default() }).await.unwrap();
+        let id = store.enqueue(WriteContext::local(), vec![job]).await.unwrap()[0].id().clone();
+        store.edit(WriteContext::local(), &id, Edit { priority: Some(0), ..Edit::default() }).await.unwrap();
         assert!(store.renew(vec![running.lease.clone(); 2]).await.unwrap().is_empty());
     }
     assert_eq!(it.set_aside().await, 0);
@@ -287,9 +299,9 @@ async fn other_jobs_are_deleted() {
     for (fault, by_retention) in REFUSALS.into_iter().flat_map(|fault| [(fault, false), (fault, true)]) {
         let it = Poisoned::new().await;
         let store = &it.queue.store;
-        store.enqueue(vec![job("work"), bad(), job("work")]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![job("work"), bad(), job("work")]).await.unwrap();
         let jobs: Vec<_> = it.queue.all().await.iter().map(|job| job.reference).collect();
-        store.cancel_many(jobs.clone(), vec![Status::Pending], Cascade::Awaited).await.unwrap();
+        store.cancel_many(WriteContext::local(), jobs.clone(), vec![Status::Pending], Cascade::Awaited).await.unwrap();
         let (sqlite, postgres) = trigger("DELETE", "old", fault);
         it.application.execute(&sqlite, &postgres).await;
         it.wait(DAY).await;
@@ -307,7 +319,7 @@ async fn other_jobs_are_deleted() {
                 }
             }
         } else {
-            let deleted = store.delete_many(jobs, vec![Status::Cancelled]).await.unwrap();
+            let deleted = store.delete_many(WriteContext::local(), jobs, vec![Status::Cancelled]).await.unwrap();
             (deleted.deleted, deleted.obstacles)
         };
         assert_eq!((deleted, obstacles.len(), it.queue.all().await.len()), (2, 1, 1), "{fault:?}");
@@ -319,15 +331,17 @@ async fn a_bulk_change_that_it_fails_names_it() {
     for fault in REFUSALS {
         let it = Poisoned::new().await;
         let store = &it.queue.store;
-        store.enqueue(vec![job("work"), bad()]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![job("work"), bad()]).await.unwrap();
         let mut jobs = Vec::new();
         for job in it.claim_all().await {
-            store.fail(receipt(&job), failure(Next::Retry(HOUR))).await.unwrap();
+            store.fail(WriteContext::local(), receipt(&job), failure(Next::Retry(HOUR))).await.unwrap();
             jobs.push(job.lease.job);
         }
         it.poison(fault).await;
-        let cancelled = store.cancel_many(jobs.clone(), vec![Status::Failed], Cascade::Awaited).await;
-        let retried = store.retry_many(jobs, vec![Status::Failed], policies(), DropSteps::None).await;
+        let cancelled =
+            store.cancel_many(WriteContext::local(), jobs.clone(), vec![Status::Failed], Cascade::Awaited).await;
+        let retried =
+            store.retry_many(WriteContext::local(), jobs, vec![Status::Failed], policies(), DropSteps::None).await;
         for error in [cancelled.unwrap_err(), retried.unwrap_err()] {
             assert!(error.to_string().contains("job bad: "), "{fault:?}: {error}");
         }

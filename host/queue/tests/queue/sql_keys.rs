@@ -1,7 +1,7 @@
 //! Unique keys when an application writes with SQL. The model test covers its inserts.
 
 use jobq_harness::Backend;
-use jobq_queue::{Enqueued, Id, ManualClock, NewJob, OnDuplicate, Timestamp};
+use jobq_queue::{Enqueued, Id, ManualClock, NewJob, OnDuplicate, Timestamp, WriteContext};
 
 use crate::model::backend;
 use crate::store::{Queue, keyed, receipt};
@@ -16,7 +16,10 @@ async fn a_deleted_holder_passes_its_key_to_its_successor() {
 
     let delete = format!(r#"DELETE FROM "Order" WHERE id = '{holder}'"#);
     application.execute(&delete, &delete).await;
-    assert_eq!(queue.store.enqueue(vec![keyed("k")]).await.unwrap(), [Enqueued::Duplicate(successor.clone())]);
+    assert_eq!(
+        queue.store.enqueue(WriteContext::local(), vec![keyed("k")]).await.unwrap(),
+        [Enqueued::Duplicate(successor.clone())]
+    );
     assert_eq!(queue.claim(9).await[0].id, successor);
 }
 
@@ -39,7 +42,10 @@ async fn successor_of_updated_holder() -> (Queue, backend::Application, Id) {
 async fn a_successor_takes_its_key_before_it_runs_if_an_update_finished_the_holder() {
     let (queue, _application, successor) = successor_of_updated_holder().await;
     assert_eq!(queue.claim(9).await[0].id, successor);
-    assert_eq!(queue.store.enqueue(vec![keyed("k")]).await.unwrap(), [Enqueued::Duplicate(successor)]);
+    assert_eq!(
+        queue.store.enqueue(WriteContext::local(), vec![keyed("k")]).await.unwrap(),
+        [Enqueued::Duplicate(successor)]
+    );
 }
 
 #[test]
@@ -51,5 +57,8 @@ async fn a_successor_waits_for_a_job_that_took_its_key_after_an_update_finished_
 
     queue.store.complete(receipt(running), String::new(), vec![]).await.unwrap();
     assert_eq!(queue.claim(9).await[0].id, successor);
-    assert_eq!(queue.store.enqueue(vec![keyed("k")]).await.unwrap(), [Enqueued::Duplicate(successor)]);
+    assert_eq!(
+        queue.store.enqueue(WriteContext::local(), vec![keyed("k")]).await.unwrap(),
+        [Enqueued::Duplicate(successor)]
+    );
 }

@@ -5,7 +5,9 @@
 
 use std::sync::Arc;
 
-use jobq_queue::{AttemptFailure, AttemptWrite, Claimed, Id, Lease, NewJob, Next, Outcome, Receipt, StoreError, Tries};
+use jobq_queue::{
+    AttemptFailure, AttemptWrite, Claimed, Id, Lease, NewJob, Next, Outcome, Receipt, StoreError, Tries, WriteContext,
+};
 use jobq_sandbox::GuestOutcome;
 
 use super::end::{AttemptEnd, decide};
@@ -62,7 +64,7 @@ async fn earlier_outcomes(pool: &PoolState, id: &Id) -> Vec<Outcome> {
 
 /// Records the outcome of an attempt of job `id`, retrying transient errors for as long as they last.
 pub(crate) async fn record(pool: &PoolState, id: &Id, receipt: &Receipt, end: &AttemptEnd, follow_ups: &[NewJob]) {
-    let write = move || try_record(pool, id, receipt, end, follow_ups);
+    let write = move || try_record(pool, WriteContext::local(), id, receipt, end, follow_ups);
     let mut waits_for_room = false;
     let report = |error: &StoreError| {
         pool.health.store_failed(format_args!("record the outcome of job {id}"), error);
@@ -85,17 +87,18 @@ pub(crate) async fn record(pool: &PoolState, id: &Id, receipt: &Receipt, end: &A
 /// Returns any error from the store, in which case nothing was recorded.
 pub(crate) async fn try_record(
     pool: &PoolState,
+    context: &WriteContext,
     id: &Id,
     receipt: &Receipt,
     end: &AttemptEnd,
     follow_ups: &[NewJob],
 ) -> Result<AttemptWrite, StoreError> {
     let refused;
-    let (written, end) = match write(pool, receipt.clone(), end.clone(), follow_ups).await {
+    let (written, end) = match write(pool, context, receipt.clone(), end.clone(), follow_ups).await {
         Err(StoreError::Refused(reason)) if matches!(end, AttemptEnd::Complete(_)) => {
             let error = format!("the result cannot be stored: {reason}");
             refused = AttemptEnd::Fail(AttemptFailure { outcome: Outcome::Failed, error, next: Next::Dead });
-            (write(pool, receipt.clone(), refused.clone(), &[]).await?, &refused)
+            (write(pool, context, receipt.clone(), refused.clone(), &[]).await?, &refused)
         }
         written => (written?, end),
     };
@@ -113,6 +116,7 @@ pub(crate) async fn try_record(
 
 async fn write(
     pool: &PoolState,
+    context: &WriteContext,
     receipt: Receipt,
     end: AttemptEnd,
     follow_ups: &[NewJob],
@@ -121,8 +125,8 @@ async fn write(
         AttemptEnd::Complete(result) => {
             with_follow_ups(pool, follow_ups, pool.store.complete(receipt, result, follow_ups.to_vec())).await
         }
-        AttemptEnd::Fail(failure) => pool.store.fail(receipt, failure).await,
-        AttemptEnd::Snooze(delay) => pool.store.snooze(receipt, delay).await,
+        AttemptEnd::Fail(failure) => pool.store.fail(context, receipt, failure).await,
+        AttemptEnd::Snooze(delay) => pool.store.snooze(context, receipt, delay).await,
         AttemptEnd::Requeue => pool.store.requeue(receipt).await,
     }
 }

@@ -5,7 +5,8 @@ use std::time::Instant;
 
 use async_trait::async_trait;
 use jobq_queue::{
-    Claimed, Digest, Id, JobType, Lease, NextTry, StepBegin, StepFinish, StepWait, StepWrite, StoreError, WaitCondition,
+    Claimed, Digest, Id, JobType, Lease, NextTry, StepBegin, StepFinish, StepWait, StepWrite, StoreError,
+    WaitCondition, WriteContext,
 };
 use jobq_sandbox::{
     RecordedStep, StepError, StepFailure, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited,
@@ -118,7 +119,8 @@ impl Steps for JobSteps {
             parent: parent.map(str::to_owned),
             position,
         };
-        let write = self.retried("begin a step", || self.pool.store.begin_step(request.clone())).await?;
+        let write =
+            self.retried("begin a step", || self.pool.store.begin_step(WriteContext::local(), request.clone())).await?;
         if write == StepWrite::NotDue {
             return Ok(StepState::Backoff);
         }
@@ -147,7 +149,7 @@ impl Steps for JobSteps {
                 follow_ups: follow_ups.clone(),
                 holders: holders.clone(),
             };
-            with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish))
+            with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(WriteContext::local(), finish))
         };
         written(self.retried("store a step", finish).await?)?;
 
@@ -167,7 +169,9 @@ impl Steps for JobSteps {
         let mut cache = self.cache.lock().await;
         let failed = FailedTry { retry, earlier_failures: cache.failures(name), limit: tries.or(self.max_attempts) };
         let request = failed.request(&self.lease, name, &failure, &self.type_options);
-        written(self.retried("store a step", || self.pool.store.fail_step(request.clone())).await?)?;
+        written(
+            self.retried("store a step", || self.pool.store.fail_step(WriteContext::local(), request.clone())).await?,
+        )?;
         self.pool.events.step_failed(&self.id, &self.job_type, &request);
         cache.failed(name, request.next);
         self.outbox.jobs().failed(name);
@@ -194,7 +198,8 @@ impl Steps for JobSteps {
                 self.outbox.jobs().check_committed(ids)?;
             }
         }
-        let reply = self.retried("store a wait", || self.pool.store.wait(request.clone())).await?;
+        let reply =
+            self.retried("store a wait", || self.pool.store.wait(WriteContext::local(), request.clone())).await?;
         let waited = wait::waited(reply)?;
         for wait in &request.waits {
             cache.waiting(&wait.name, wait.position);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{JobType, PluginState, StoreError, requiring_tenants};
+use jobq_queue::{JobType, PluginState, StoreError, WriteContext};
 
 use super::active::{Active, Obstacle};
 use super::serving::{Basis, Serving};
@@ -48,6 +48,7 @@ pub(super) async fn load(
 
     // The limits must be in the queue before the first claim, which could otherwise exceed them.
     let tenants = basis.tenant.iter().map(|tenant| tenant.name.clone()).collect();
-    requiring_tenants(tenants, pool.store.set_limits(vec![(job_type.clone(), loaded.options.queue_limits)])).await?;
+    let context = WriteContext::local().requiring(tenants);
+    pool.store.set_limits(&context, vec![(job_type.clone(), loaded.options.queue_limits)]).await?;
     Ok(Active::Serving(Arc::new(Serving::new(&newest.version, loaded, basis))))
 }

@@ -4,7 +4,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use jobq_queue::{AttemptWrite, ExternalName, HeldJob, Lease, LeaseState, NewJob, Receipt, RunningAttempt, StoreError};
+use jobq_queue::{
+    AttemptWrite, ExternalName, HeldJob, Lease, LeaseState, NewJob, Receipt, RunningAttempt, StoreError, WriteContext,
+};
 use jobq_sandbox::GuestOutcome;
 
 use crate::JobTypeOptions;
@@ -37,6 +39,7 @@ pub fn is_external(lease: &Lease) -> bool {
 /// Returns any error from the store, in which case nothing was recorded.
 pub(crate) async fn end(
     pool: &PoolState,
+    context: &WriteContext,
     lease: &Lease,
     job: &HeldJob,
     outcome: GuestOutcome,
@@ -59,7 +62,7 @@ pub(crate) async fn end(
         group_hold: None,
     };
     let end = record::conclude(pool, &job.id, &mut receipt, job.max_attempts, outcome, &type_options).await;
-    record::try_record(pool, &job.id, &receipt, &end, follow_ups).await
+    record::try_record(pool, context, &job.id, &receipt, &end, follow_ups).await
 }
 
 /// Renews the leases of all external workers. They renew their leases through a daemon, so this is called when they may
@@ -91,7 +94,7 @@ pub(crate) async fn time_out(pool: &Arc<PoolState>) -> Result<(), StoreError> {
         let shared = pool.clone();
         // The attempts are ended concurrently, so that the writes share a commit.
         pool.attempts.spawn(async move {
-            if let Err(error) = end(&shared, &lease, &job, outcome, &[]).await {
+            if let Err(error) = end(&shared, WriteContext::local(), &lease, &job, outcome, &[]).await {
                 tracing::warn!("cannot end the timed-out attempt of job {}: {error}", job.id);
             }
         });

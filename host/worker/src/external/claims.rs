@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     Claim, Claimed, Claims, Crashes, ExternalAttempt, ExternalName, HeldJob, JobType, Lease, LeaseState, StoreError,
-    Turns, Want, WorkerName,
+    Turns, Want, WorkerName, WriteContext,
 };
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, oneshot, watch};
@@ -301,7 +301,9 @@ async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims, H
                 held: *held,
                 claimed,
             }),
-            Err(error) => _ = end(&pool, &claimed.lease, &held, unreadable_payload(&error), &[]).await?,
+            Err(error) => {
+                _ = end(&pool, WriteContext::local(), &claimed.lease, &held, unreadable_payload(&error), &[]).await?
+            }
         }
     }
 
@@ -334,7 +336,7 @@ mod tests {
         let claims = ExternalClaims::new(pool, options);
         let job = NewJob::new(invoice.clone(), Payload::parse("{}".into(), 9).unwrap());
         let id = job.id.clone();
-        store.enqueue(vec![job]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![job]).await.unwrap();
         let wanted =
             Wanted { types: vec![invoice], limit: 1, worker: "web-1".into(), owner: None, wait: Duration::ZERO };
         let line = claims.lines.of(&wanted.types);

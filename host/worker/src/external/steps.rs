@@ -5,7 +5,7 @@
 
 use jobq_queue::{
     AttemptWrite, HeldJob, Lease, LeaseState, NewJob, NextTry, Outcome, StepBegin, StepFinish, StepRecord, StepWrite,
-    StoreError, StoredStep,
+    StoreError, StoredStep, WriteContext,
 };
 use jobq_sandbox::{Begin, Patch, Refusal, Replay, StepError, StepFailure, StepLimits, StepRetry, StepState};
 
@@ -56,18 +56,20 @@ impl ExternalWorkers {
     /// Begins a try of a step, or returns its outcome.
     pub async fn begin_step(
         &self,
+        context: &WriteContext,
         lease: &Lease,
         step: Begin<'_>,
         reached: &[String],
     ) -> Result<StepState, StepRequestError> {
         let job = self.held_job(lease).await?;
-        let begun = self.try_begin(lease, &job, step, reached).await;
-        self.end_if_refused(lease, &job, begun, "step", step.name).await
+        let begun = self.try_begin(context, lease, &job, step, reached).await;
+        self.end_if_refused(context, lease, &job, begun, "step", step.name).await
     }
 
     /// Stores the value of a step, enqueues its jobs and extends the lease. Does nothing if the try has already ended.
     pub async fn finish_step(
         &self,
+        context: &WriteContext,
         lease: &Lease,
         name: &str,
         value: String,
@@ -75,14 +77,15 @@ impl ExternalWorkers {
         reached: &[String],
     ) -> Result<(), StepRequestError> {
         let job = self.held_job(lease).await?;
-        let finished = self.try_finish(lease, &job, name, value, follow_ups, reached).await;
-        self.end_if_refused(lease, &job, finished, "step", name).await
+        let finished = self.try_finish(context, lease, &job, name, value, follow_ups, reached).await;
+        self.end_if_refused(context, lease, &job, finished, "step", name).await
     }
 
     /// Stores that a try of a step has failed. If the failure is final, returns it as it was stored. `tries` is how
     /// many tries may fail, and defaults to the job's maximum number of attempts.
     pub async fn fail_step(
         &self,
+        context: &WriteContext,
         lease: &Lease,
         name: &str,
         failure: StepFailure,
@@ -90,8 +93,8 @@ impl ExternalWorkers {
         tries: Option<u32>,
     ) -> Result<Option<StepFailure>, StepRequestError> {
         let job = self.held_job(lease).await?;
-        let failed = self.try_fail(lease, &job, name, failure.within_limits(), retry, tries).await;
-        self.end_if_refused(lease, &job, failed, "step", name).await
+        let failed = self.try_fail(context, lease, &job, name, failure.within_limits(), retry, tries).await;
+        self.end_if_refused(context, lease, &job, failed, "step", name).await
     }
 
     /// Returns the names of the settled steps and waits, in the order in which they ended.
@@ -103,23 +106,24 @@ impl ExternalWorkers {
     /// Returns whether the job takes the new branch of the change `id`. `parent` is the enclosing step, if any.
     pub async fn patched(
         &self,
+        context: &WriteContext,
         lease: &Lease,
         id: &str,
         parent: Option<&str>,
         reached: &[String],
     ) -> Result<bool, StepRequestError> {
         let job = self.held_job(lease).await?;
-        let patched = self.try_patched(lease, &job, id, parent, reached).await;
-        self.end_if_refused(lease, &job, patched, "patch", id).await
+        let patched = self.try_patched(context, lease, &job, id, parent, reached).await;
+        self.end_if_refused(context, lease, &job, patched, "patch", id).await
     }
 
     /// Makes the job dead, even if this attempt has just suspended it.
     ///
     /// A worker may learn that a rule was broken only after the suspension, because it can't see that its handler is
     /// waiting for I/O until that I/O resumes the handler.
-    pub async fn abort(&self, lease: &Lease, error: String) -> Result<Reported, StoreError> {
+    pub async fn abort(&self, context: &WriteContext, lease: &Lease, error: String) -> Result<Reported, StoreError> {
         // Report before checking the lease. Otherwise a suspension could commit between the check and the report.
-        let reported = self.report(lease, Report::Fatal(error.clone())).await?;
+        let reported = self.report(context, lease, Report::Fatal(error.clone())).await?;
         if self.state(lease).await? != LeaseState::Ended(Outcome::Snoozed) {
             return Ok(reported);
         }
@@ -139,7 +143,14 @@ impl ExternalWorkers {
 }
 
 impl ExternalWorkers {
-    async fn try_begin(&self, lease: &Lease, job: &HeldJob, step: Begin<'_>, reached: &[String]) -> Checked<StepState> {
+    async fn try_begin(
+        &self,
+        context: &WriteContext,
+        lease: &Lease,
+        job: &HeldJob,
+        step: Begin<'_>,
+        reached: &[String],
+    ) -> Checked<StepState> {
         StepLimits::check_name(step.name)?;
         let mut earlier_tries = 0;
         if let Some(stored) = self.stored_step(job, step.name).await?.filter(|stored| !stored.record.is_wait()) {
@@ -156,7 +167,7 @@ impl ExternalWorkers {
         let records = self.step_records(job).await?;
         check_parent(&records, lease, step.parent)?;
         replay(&records, lease, reached).begin(step)?;
-        match self.write_begin(lease, job, &records, step.name, step.parent).await? {
+        match self.write_begin(context, lease, job, &records, step.name, step.parent).await? {
             StepWrite::NotDue => Ok(StepState::Backoff),
             write => Ok(written(write).map(|()| StepState::Open { earlier_tries })?),
         }
@@ -164,6 +175,7 @@ impl ExternalWorkers {
 
     async fn try_finish(
         &self,
+        context: &WriteContext,
         lease: &Lease,
         job: &HeldJob,
         name: &str,
@@ -189,11 +201,12 @@ impl ExternalWorkers {
             follow_ups: follow_ups.clone(),
             holders: Vec::new(),
         };
-        Ok(written(with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish)).await?)?)
+        Ok(written(with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(context, finish)).await?)?)
     }
 
     async fn try_fail(
         &self,
+        context: &WriteContext,
         lease: &Lease,
         job: &HeldJob,
         name: &str,
@@ -212,13 +225,14 @@ impl ExternalWorkers {
         }
         let failed = FailedTry { retry, earlier_failures: stored.record.failures, limit: tries.or(job.max_attempts) };
         let request = failed.request(lease, name, &failure, &JobTypeOptions::of_attempt(job));
-        written(self.pool.store.fail_step(request.clone()).await?)?;
+        written(self.pool.store.fail_step(context, request.clone()).await?)?;
         self.pool.events.step_failed(&job.id, &job.job_type, &request);
         Ok(if request.next == NextTry::Never { Some(failure) } else { None })
     }
 
     async fn try_patched(
         &self,
+        context: &WriteContext,
         lease: &Lease,
         job: &HeldJob,
         id: &str,
@@ -230,17 +244,18 @@ impl ExternalWorkers {
         let records = self.step_records(job).await?;
         let patch = replay(&records, lease, reached).patch(id, parent);
         if patch == Patch::New {
-            written(self.write_begin(lease, job, &records, &marker, Some(Replay::OPTIONAL)).await?)?;
+            written(self.write_begin(context, lease, job, &records, &marker, Some(Replay::OPTIONAL)).await?)?;
             let value = b"true".to_vec();
             let finish =
                 StepFinish { lease: lease.clone(), name: marker, value, follow_ups: Vec::new(), holders: Vec::new() };
-            written(self.pool.store.finish_step(finish).await?)?;
+            written(self.pool.store.finish_step(context, finish).await?)?;
         }
         Ok(patch != Patch::Missed)
     }
 
     async fn write_begin(
         &self,
+        context: &WriteContext,
         lease: &Lease,
         job: &HeldJob,
         records: &[StepRecord],
@@ -255,12 +270,13 @@ impl ExternalWorkers {
             parent: parent.map(str::to_owned),
             position: StepCache::without_outcomes(records).positions([name].into_iter())?[0],
         };
-        Ok(self.pool.store.begin_step(begin).await?)
+        Ok(self.pool.store.begin_step(context, begin).await?)
     }
 
     /// Ends the attempt if `result` is a refusal of the step, wait or patch `name`. `kind` says which it is.
     pub(super) async fn end_if_refused<T>(
         &self,
+        context: &WriteContext,
         lease: &Lease,
         job: &HeldJob,
         result: Checked<T>,
@@ -276,13 +292,19 @@ impl ExternalWorkers {
             Err(Obstacle::Step(error)) => error,
         };
         let refusal = error.of(kind, &cut(name.to_owned(), StepLimits::NAME));
-        Err(StepRequestError::Refused(self.refuse(lease, job, refusal).await?))
+        Err(StepRequestError::Refused(self.refuse(context, lease, job, refusal).await?))
     }
 
     /// Ends the attempt with a refusal, and returns its message.
-    pub(super) async fn refuse(&self, lease: &Lease, job: &HeldJob, refusal: Refusal) -> Result<String, StoreError> {
+    pub(super) async fn refuse(
+        &self,
+        context: &WriteContext,
+        lease: &Lease,
+        job: &HeldJob,
+        refusal: Refusal,
+    ) -> Result<String, StoreError> {
         let message = refusal.message.clone();
-        end(&self.pool, lease, job, refusal.into(), &[]).await?;
+        end(&self.pool, context, lease, job, refusal.into(), &[]).await?;
         Ok(message)
     }
 

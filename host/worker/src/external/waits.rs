@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{HeldJob, Lease, LeaseState, Outcome, StepWait};
+use jobq_queue::{HeldJob, Lease, LeaseState, Outcome, StepWait, WriteContext};
 use jobq_sandbox::{FirstWait, StepLimits, Wait, WaitMode, Waited};
 
 use super::steps::{Checked, StepRequestError};
@@ -23,14 +23,15 @@ impl ExternalWorkers {
     /// Fails like [`begin_step`](Self::begin_step), which also explains `reached`.
     pub async fn wait(
         &self,
+        context: &WriteContext,
         lease: &Lease,
         waits: &[Wait],
         mode: WaitMode,
         reached: &[String],
     ) -> Result<Waited<FirstWait>, StepRequestError> {
-        match (self.first_over(lease, waits, mode, reached).await, mode) {
+        match (self.first_over(context, lease, waits, mode, reached).await, mode) {
             (Ok(Waited::Suspend(delay)), WaitMode::Suspend) => {
-                if self.report(lease, Report::Snoozed(delay)).await? == Reported::Recorded {
+                if self.report(context, lease, Report::Snoozed(delay)).await? == Reported::Recorded {
                     return Ok(Waited::Suspend(delay));
                 }
             }
@@ -46,19 +47,21 @@ impl ExternalWorkers {
 
     async fn first_over(
         &self,
+        context: &WriteContext,
         lease: &Lease,
         waits: &[Wait],
         mode: WaitMode,
         reached: &[String],
     ) -> Result<Waited<FirstWait>, StepRequestError> {
         let job = self.held_job(lease).await?;
-        let waited = self.try_wait(lease, &job, waits, mode, reached).await;
+        let waited = self.try_wait(context, lease, &job, waits, mode, reached).await;
         let decoded = waited.and_then(|waited| Ok(waited.decode(waits, mode)?));
-        self.end_if_refused(lease, &job, decoded, "wait", &Wait::names(waits)).await
+        self.end_if_refused(context, lease, &job, decoded, "wait", &Wait::names(waits)).await
     }
 
     async fn try_wait(
         &self,
+        context: &WriteContext,
         lease: &Lease,
         job: &HeldJob,
         waits: &[Wait],
@@ -85,6 +88,6 @@ impl ExternalWorkers {
             max_size: steps.room(),
             suspends: mode == WaitMode::Suspend,
         };
-        Ok(wait::waited(self.pool.store.wait(request).await?)?)
+        Ok(wait::waited(self.pool.store.wait(context, request).await?)?)
     }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use jobq_queue::{
     AttemptWrite, ExternalWorker, HeldJob, Lease, LeaseState, LogLine, LogSource, NewJob, Outcome, Progress,
-    StoreError, Timestamp,
+    StoreError, Timestamp, WriteContext,
 };
 use jobq_sandbox::GuestOutcome;
 use tokio::sync::watch;
@@ -146,6 +146,7 @@ impl ExternalWorkers {
     /// Returns any error from the store.
     pub async fn progress(
         &self,
+        context: &WriteContext,
         lease: Lease,
         lines: Vec<(&'static str, String)>,
         progress: Option<(u8, String)>,
@@ -157,7 +158,7 @@ impl ExternalWorkers {
         let max_log = JobTypeOptions::of_attempt(&job).limits.max_log;
         let lines = fit_into_log(lines, max_log, job.logged, self.pool.store.now());
         if !lines.is_empty() || progress.is_some() {
-            self.pool.store.save_progress(vec![Progress { lease, lines, progress }]).await?;
+            self.pool.store.save_progress(context, vec![Progress { lease, lines, progress }]).await?;
         }
         Ok(Reported::Recorded)
     }
@@ -167,8 +168,8 @@ impl ExternalWorkers {
     /// # Errors
     ///
     /// Returns any error from the store, in which case nothing was recorded.
-    pub async fn report(&self, lease: &Lease, report: Report) -> Result<Reported, StoreError> {
-        self.report_in(self.state(lease).await?, lease, report).await
+    pub async fn report(&self, context: &WriteContext, lease: &Lease, report: Report) -> Result<Reported, StoreError> {
+        self.report_in(context, self.state(lease).await?, lease, report).await
     }
 
     /// Like [`report`](Self::report), for attempts that succeed or fail independently. The results are in input order.
@@ -178,15 +179,22 @@ impl ExternalWorkers {
     /// Fails without recording anything if the leases can't be looked up.
     pub async fn report_many(
         &self,
+        context: &WriteContext,
         reports: Vec<(Lease, Report)>,
     ) -> Result<Vec<Result<Reported, StoreError>>, StoreError> {
         let states = self.pool.store.lease_states(reports.iter().map(|(lease, _)| lease.clone()).collect()).await?;
         // Record the reports concurrently, so that the store can write them in one commit.
-        let report_one = async |((lease, report), state)| self.report_in(state, &lease, report).await;
+        let report_one = async |((lease, report), state)| self.report_in(context, state, &lease, report).await;
         Ok(join_all(reports.into_iter().zip(states).map(report_one)).await)
     }
 
-    async fn report_in(&self, state: LeaseState, lease: &Lease, report: Report) -> Result<Reported, StoreError> {
+    async fn report_in(
+        &self,
+        context: &WriteContext,
+        state: LeaseState,
+        lease: &Lease,
+        report: Report,
+    ) -> Result<Reported, StoreError> {
         let job = match state {
             LeaseState::Held(job) => job,
             state => return Ok(reply_for(&report, &state)),
@@ -197,7 +205,7 @@ impl ExternalWorkers {
             Report::Completed { result, .. } if result.len() > limit => return Ok(Reported::TooLarge { limit }),
             Report::Completed { result, follow_ups: jobs, reached } => {
                 if let Err(error) = replay(&self.step_records(&job).await?, lease, &reached).complete() {
-                    return Ok(Reported::Refused(self.refuse(lease, &job, error.of_job()).await?));
+                    return Ok(Reported::Refused(self.refuse(context, lease, &job, error.of_job()).await?));
                 }
                 follow_ups = in_trace_of(&job, jobs);
                 GuestOutcome::Completed(result)
@@ -206,7 +214,7 @@ impl ExternalWorkers {
             Report::Fatal(error) => GuestOutcome::Fatal(cut(error, limit)),
             Report::Snoozed(delay) => GuestOutcome::Snoozed(delay),
         };
-        let written = end(&self.pool, lease, &job, outcome, &follow_ups)
+        let written = end(&self.pool, context, lease, &job, outcome, &follow_ups)
             .await
             .inspect_err(|error| self.pool.health.give_up_if_fatal(error))?;
         if written == AttemptWrite::Done {

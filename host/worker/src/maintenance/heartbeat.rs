@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{Lease, Outlook, Progress, StaleLease, StoreError};
+use jobq_queue::{Lease, Outlook, Progress, StaleLease, StoreError, WriteContext};
 use tokio::sync::watch;
 
 use super::reaper;
@@ -189,7 +189,7 @@ async fn store_progress(pool: &PoolState, errors: &mut RepeatedError) {
         return;
     }
 
-    match pool.store.save_progress(batch).await {
+    match pool.store.save_progress(WriteContext::local(), batch).await {
         Ok(()) => errors.succeeded(),
         Err(error) => {
             for (handle, lines, progress, _storing) in taken {

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{JobType, Lifetime, RetentionByType, ScheduleChanges, SettingsProblem, StoreError, TypePattern};
+use jobq_queue::{
+    JobType, Lifetime, RetentionByType, ScheduleChanges, SettingsProblem, StoreError, TypePattern, WriteContext,
+};
 
 use super::repeated_error::RepeatedError;
 use crate::WorkerOptions;
@@ -80,7 +82,7 @@ async fn reconcile(
 
 async fn write(pool: &PoolState, plan: &Plan) -> Result<(), StoreError> {
     if !plan.limits.is_empty() {
-        pool.store.set_limits(plan.limits.clone()).await?;
+        pool.store.set_limits(WriteContext::local(), plan.limits.clone()).await?;
     }
     for (job_type, limits) in &plan.limits {
         tracing::info!("`{job_type}` has new limits on this queue: {limits}");

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use jobq_queue::postgres::PostgresUrl;
-use jobq_queue::{Id, OpenMode, Status, Store, summary};
+use jobq_queue::{Id, OpenMode, Status, Store, WriteContext, summary};
 use jobq_sandbox::plugins::{Approvals, Registry, State};
 use jobq_worker::{Pool, Setup};
 use tokio_util::sync::CancellationToken;
@@ -87,10 +87,10 @@ async fn run_jobs(project: &DemoProject, store: Arc<dyn Store>, format: Format) 
 
     let mut demo_jobs = Vec::new();
     for demo_job in jobs::all()? {
-        let results = store.enqueue(vec![demo_job.job.clone()]).await?;
+        let results = store.enqueue(WriteContext::local(), vec![demo_job.job.clone()]).await?;
         let id = results.first().context("the store returned no result")?.id().clone();
         if demo_job.status == Status::Cancelled {
-            store.cancel(&id).await?;
+            store.cancel(WriteContext::local(), &id).await?;
         }
         demo_jobs.push((id, demo_job));
     }

@@ -204,7 +204,7 @@ fn short(time: Duration) -> String {
 mod tests {
     use jobq_memory::MemoryStore;
     use jobq_queue::prelude::*;
-    use jobq_queue::{JobType, NewJob, Payload};
+    use jobq_queue::{JobType, NewJob, Payload, WriteContext};
 
     use super::*;
 
@@ -215,7 +215,7 @@ mod tests {
             let job_type = JobType::parse(&format!("type-{number}")).unwrap();
             NewJob::new(job_type, Payload::parse("1".to_owned(), 9).unwrap())
         };
-        store.enqueue((0..50).map(job).collect()).await.unwrap();
+        store.enqueue(WriteContext::local(), (0..50).map(job).collect()).await.unwrap();
         let settings = jobq_config::check("", "jobq.toml", std::path::Path::new(""), &Default::default()).unwrap();
         let facts = Facts::read(&store, &settings).await.unwrap();
         for height in [1, 3, 10, 24, 200] {

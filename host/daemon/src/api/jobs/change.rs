@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use jobq_queue::{
     BulkResult, Cancelled, Cascade, Deleted, DropSteps, Id, JobRef, Payload, Retried, RetryPolicies, Selected, Status,
-    Store, StoreError,
+    Store, StoreError, WriteContext,
 };
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -73,11 +73,13 @@ pub const DELETE: OperationWords = OperationWords {
     default: &[Status::Completed, Status::Dead, Status::Cancelled],
 };
 
-/// The store and retry policies that changes need.
+/// What changes need.
 #[derive(Clone)]
 pub struct Queue {
     /// The store that changes are written to.
     pub store: Arc<dyn Store>,
+    /// Who makes the changes.
+    pub context: WriteContext,
     /// The retry policies from the settings.
     pub policies: Arc<RetryPolicies>,
 }
@@ -203,11 +205,11 @@ impl Change {
     }
 
     async fn batch(&self, queue: &Queue, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Batch, StoreError> {
-        let Queue { store, policies } = queue;
+        let Queue { store, context, policies } = queue;
         Ok(match self {
-            Self::Retry(steps) => store.retry_many(jobs, from, policies.clone(), steps.clone()).await?.into(),
-            Self::Cancel(cascade) => store.cancel_many(jobs, from, *cascade).await?.into(),
-            Self::Delete => store.delete_many(jobs, from).await?.into(),
+            Self::Retry(steps) => store.retry_many(context, jobs, from, policies.clone(), steps.clone()).await?.into(),
+            Self::Cancel(cascade) => store.cancel_many(context, jobs, from, *cascade).await?.into(),
+            Self::Delete => store.delete_many(context, jobs, from).await?.into(),
         })
     }
 
@@ -255,8 +257,8 @@ pub(crate) async fn retry(
     let policies = queue.policies.clone();
     let dropped = steps.clone();
     let retried = match payload {
-        Some(payload) => queue.store.retry_with(id, policies, dropped, payload).await?,
-        None => queue.store.retry(id, policies, dropped).await?,
+        Some(payload) => queue.store.retry_with(&queue.context, id, policies, dropped, payload).await?,
+        None => queue.store.retry(&queue.context, id, policies, dropped).await?,
     };
     previous_status(retried, id, &steps, may_read)
 }
@@ -280,7 +282,8 @@ pub async fn retry_together(
 
     // The store returns one result for each id that was found, in the same order.
     let found = ids.iter().flatten().cloned().collect();
-    let mut results = queue.store.retry_each(found, queue.policies.clone(), steps.clone()).await?.into_iter();
+    let mut results =
+        queue.store.retry_each(&queue.context, found, queue.policies.clone(), steps.clone()).await?.into_iter();
 
     let mut statuses = Vec::with_capacity(ids.len());
     for id in ids {
@@ -351,7 +354,7 @@ fn no_such_step(id: &Id, steps: &DropSteps, names: &[String]) -> Failure {
 }
 
 async fn cancel(queue: &Queue, id: &Id, cascade: Cascade) -> Result<Status, RequestError> {
-    match queue.store.cancel_with(id, cascade).await? {
+    match queue.store.cancel_with(&queue.context, id, cascade).await? {
         Cancelled::From(status) => Ok(status),
         Cancelled::NotFound => Err(no_such_job(id).into()),
         Cancelled::Forbidden(Status::Cancelled) => {
@@ -366,7 +369,7 @@ async fn cancel(queue: &Queue, id: &Id, cascade: Cascade) -> Result<Status, Requ
 
 async fn delete(queue: &Queue, id: &Id) -> Result<Status, RequestError> {
     let job = queue.store.find(id).await?.ok_or_else(|| no_such_job(id))?;
-    let deleted = queue.store.delete_many(vec![job.reference], DELETE.from.to_vec()).await?;
+    let deleted = queue.store.delete_many(&queue.context, vec![job.reference], DELETE.from.to_vec()).await?;
     if deleted.deleted == 1 {
         return Ok(job.status);
     }

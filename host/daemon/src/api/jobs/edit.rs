@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 
 use jobq_config::Settings;
-use jobq_queue::{Edit, Edited, Group, Id, Payload, Priority, Store};
+use jobq_queue::{Edit, Edited, Group, Id, Payload, Priority, Store, WriteContext};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -46,6 +46,7 @@ impl EditFields {
     pub async fn apply(
         &self,
         store: &dyn Store,
+        context: &WriteContext,
         id: &Id,
         payload: Option<String>,
         settings: &Settings,
@@ -65,7 +66,7 @@ impl EditFields {
                 .hint(format!("`jobq why {id}` says what wakes it"))
                 .into());
         }
-        match store.edit(id, edit).await? {
+        match store.edit(context, id, edit).await? {
             Edited::Done => Ok(()),
             Edited::NotFound => Err(no_such_job(id).into()),
             Edited::Forbidden(status) => {

@@ -1,6 +1,6 @@
 //! Sends a signal on behalf of `jobq signal` or `POST /v1/signals`, and explains why one is refused.
 
-use jobq_queue::{Delivery, Id, Key, Producer, Recipient, Signal, Status, StoreError};
+use jobq_queue::{Delivery, Id, Key, Producer, Recipient, Signal, Status, StoreError, WriteContext};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -36,11 +36,12 @@ pub struct Refusal {
 /// the signal.
 pub async fn send(
     store: &dyn Producer,
+    context: &WriteContext,
     recipient: Recipient,
     signal: Signal,
 ) -> Result<Result<SentSignal, Refusal>, StoreError> {
     let name = signal.name().to_owned();
-    Ok(match store.signal(recipient.clone(), signal).await? {
+    Ok(match store.signal(context, recipient.clone(), signal).await? {
         Some((id, delivery)) => explain(&id, name, delivery),
         None => Err(Refusal { code: "not_found", failure: not_found(&recipient) }),
     })

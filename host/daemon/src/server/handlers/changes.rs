@@ -133,7 +133,7 @@ pub(crate) async fn edit(
         )?;
     }
     let payload = fields.payload.as_ref().map(|raw| raw.get().to_owned());
-    author.scope(fields.apply(&*app.store, &id, payload, &app.settings())).await?;
+    fields.apply(&*app.store, &author.to_change(), &id, payload, &app.settings()).await?;
     let job = app.store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
     Ok(IfReadable::new(&client, Job::new(&job, app.store.now())))
 }
@@ -163,7 +163,7 @@ pub(crate) async fn retry(
     let payload = options.payload.map(|raw| Payload::parse(raw.get().to_owned(), max_payload)).transpose();
     let payload = payload.map_err(|error| Problem::bad_request(error.to_string()))?;
     let _room = readmit_one(&app, &client, &id).await?;
-    let was = author.scope(change::retry(&app.queue(), &id, steps, payload, client.may_read())).await?;
+    let was = change::retry(&app.queue(author.to_change()), &id, steps, payload, client.may_read()).await?;
     app.dead.forget();
     Ok(Json(ChangedJob::new(&id, was, RETRY.now)))
 }
@@ -192,7 +192,7 @@ async fn one(app: &App, client: &Client, typed: &str, author: Author, change: Ch
     let id = View::new(app, client).resolve(typed).await?;
     let now = change.operation().now;
     let is_delete = matches!(change, Change::Delete);
-    let was = author.scope(change.one(app.queue(), id.clone())).await?;
+    let was = change.one(app.queue(author.to_change()), id.clone()).await?;
     if is_delete {
         app.store.erase_deleted().await;
     }
@@ -259,7 +259,7 @@ async fn many(
         return Ok(Json(Changed::from(&selected)));
     }
     let _rooms = if is_retry { readmit_all(app, client, &filter).await? } else { Vec::new() };
-    let sum = author.scope(change.many(&app.queue(), &selected.jobs, &filter.states, |_| ())).await?;
+    let sum = change.many(&app.queue(author.to_change()), &selected.jobs, &filter.states, |_| ()).await?;
     app.dead.forget();
     Ok(Json(Changed::Done(change.object(&sum))))
 }

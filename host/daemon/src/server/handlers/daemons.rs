@@ -11,7 +11,6 @@ use serde::Serialize;
 use crate::api::fleet::daemons::{DaemonObject, running};
 use crate::server::app::App;
 use crate::server::problem::Problem;
-use crate::server::request::author::Author;
 
 /// The running daemons.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -31,21 +30,19 @@ pub(crate) async fn daemons(State(app): State<Arc<App>>) -> Result<Json<Daemons>
 pub(crate) async fn pause(
     State(app): State<Arc<App>>,
     Path(worker): Path<String>,
-    author: Author,
 ) -> Result<Json<DaemonObject>, Problem> {
-    set_paused(&app, &worker, true, author).await
+    set_paused(&app, &worker, true).await
 }
 
 pub(crate) async fn resume(
     State(app): State<Arc<App>>,
     Path(worker): Path<String>,
-    author: Author,
 ) -> Result<Json<DaemonObject>, Problem> {
-    set_paused(&app, &worker, false, author).await
+    set_paused(&app, &worker, false).await
 }
 
-async fn set_paused(app: &App, worker: &str, is_paused: bool, author: Author) -> Result<Json<DaemonObject>, Problem> {
-    author.scope(app.store.set_daemon_paused(&WorkerName::new(worker), is_paused)).await?;
+async fn set_paused(app: &App, worker: &str, is_paused: bool) -> Result<Json<DaemonObject>, Problem> {
+    app.store.set_daemon_paused(&WorkerName::new(worker), is_paused).await?;
     let daemons = app.store.daemons().await?;
     match daemons.iter().find(|daemon| daemon.worker == worker) {
         Some(daemon) => Ok(Json(DaemonObject::from(daemon))),

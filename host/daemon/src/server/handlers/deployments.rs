@@ -10,7 +10,7 @@ use axum::response::NoContent;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use jobq_hosting::{DeployError, Draft, DraftCode, DraftSecrets, Outcome, Precondition};
-use jobq_queue::{Deployment, Digest, JobType, TypePattern, requiring_tenants};
+use jobq_queue::{Deployment, Digest, JobType, TypePattern};
 use jobq_worker::authorization::Denial;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -121,7 +121,7 @@ pub(crate) async fn deploy(
     parameters.end()?;
     let draft = tokio::task::spawn_blocking(move || parse(body.json()?)).await??;
 
-    let outcome = author.scope(store(&app, &client, &job_type, &draft, &precondition, is_dry_run)).await?;
+    let outcome = store(&app, &client, &author, &job_type, &draft, &precondition, is_dry_run).await?;
     if !is_dry_run && !outcome.changes.is_empty() {
         app.gate.changed(&job_type);
     }
@@ -141,7 +141,7 @@ pub(crate) async fn restore(
 ) -> Result<(HeaderMap, Json<DeployResult>), Problem> {
     let job_type = deployable(&client, &name)?;
     let draft = app.deployments.draft_of(&job_type, version).await?;
-    let outcome = author.scope(store(&app, &client, &job_type, &draft, &precondition, false)).await?;
+    let outcome = store(&app, &client, &author, &job_type, &draft, &precondition, false).await?;
     app.gate.changed(&job_type);
     let (headers, object) = result(outcome);
     Ok((headers, Json(object)))
@@ -156,7 +156,7 @@ pub(crate) async fn delete(
     precondition: Precondition,
 ) -> Result<NoContent, Problem> {
     let job_type = deployable(&client, &name)?;
-    author.scope(app.deployments.undeploy(&job_type, &precondition)).await?;
+    app.deployments.undeploy(&author.to_change(), &job_type, &precondition).await?;
     app.gate.changed(&job_type);
     Ok(NoContent)
 }
@@ -164,6 +164,7 @@ pub(crate) async fn delete(
 async fn store(
     app: &App,
     client: &Client,
+    author: &Author,
     job_type: &JobType,
     draft: &Draft,
     precondition: &Precondition,
@@ -172,7 +173,7 @@ async fn store(
     // The type's tenant may have just signed up, or changed its plan, through another daemon.
     app.tenants().refresh().await?;
     let tenants = app.tenants_of(client.name(), [job_type.as_str()]);
-    requiring_tenants(tenants, app.deployments.deploy(job_type, draft, precondition, is_dry_run)).await
+    app.deployments.deploy(&author.to_add(tenants), job_type, draft, precondition, is_dry_run).await
 }
 
 /// Returns the type that a request wants to change.

@@ -18,6 +18,7 @@ use crate::api::jobs::new_job::{EnqueuedObject, JobFields};
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
+use crate::server::request::author::Author;
 use crate::server::request::batch::{Batch, are_served, known_types};
 use crate::server::request::body::{RawBody, require_type};
 use crate::server::request::idempotency;
@@ -47,6 +48,7 @@ pub(crate) struct EnqueuedJobs {
 pub(crate) async fn add(
     State(app): State<Arc<App>>,
     client: Client,
+    author: Author,
     mut parameters: Parameters,
     body: RawBody<JobFields>,
 ) -> Result<(HeaderMap, Created<EnqueuedObject>), Problem> {
@@ -55,7 +57,7 @@ pub(crate) async fn add(
     parameters.end()?;
     let key = idempotency::key_of(&body.headers, &body.bytes, &client)?;
     let jobs = admit_one(&app, &client, force, &body).await;
-    let (results, is_replay) = idempotency::enqueue(&app, key, jobs, lock_timeout).await?;
+    let (results, is_replay) = idempotency::enqueue(&app, &author, key, jobs, lock_timeout).await?;
     let Some(result) = results.first() else { return Err(Problem::unavailable("the queue returned no result", 1)) };
     let object = EnqueuedObject::from(result);
     let location = HeaderValue::from_str(&format!("/v1/jobs/{}", object.id));
@@ -95,6 +97,7 @@ async fn admit_one<'a>(
 pub(crate) async fn add_many(
     State(app): State<Arc<App>>,
     client: Client,
+    author: Author,
     mut parameters: Parameters,
     body: RawBody<Vec<JobFields>>,
 ) -> Result<(HeaderMap, Json<EnqueuedJobs>), Problem> {
@@ -108,7 +111,7 @@ pub(crate) async fn add_many(
     let owner = client.clone();
     let key = tokio::task::spawn_blocking(move || idempotency::key_of(&headers, &bytes, &owner)).await??;
     let jobs = admit_many(&app, &client, force, body).await;
-    let (results, is_replay) = idempotency::enqueue(&app, key, jobs, lock_timeout).await?;
+    let (results, is_replay) = idempotency::enqueue(&app, &author, key, jobs, lock_timeout).await?;
     let jobs = results.iter().map(EnqueuedObject::from).collect();
     Ok((replay_headers(is_replay), Json(EnqueuedJobs { jobs })))
 }

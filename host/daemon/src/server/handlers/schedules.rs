@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::NoContent;
-use jobq_queue::{JobType, Schedule, requiring_tenants};
+use jobq_queue::{JobType, Schedule};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -100,8 +100,8 @@ pub(crate) async fn put(
         return Ok(Created { is_new: false, object: ScheduleObject::new(schedule, app.store.now()) });
     }
 
-    let put = new_schedule::put(&*app.store, spec, client.types().cloned(), &settings);
-    let is_new = author.scope(requiring_tenants(tenants, put)).await?;
+    let context = author.to_add(tenants);
+    let is_new = new_schedule::put(&*app.store, &context, spec, client.types().cloned(), &settings).await?;
     let schedule = app.store.schedule(&name).await?;
     let schedule =
         schedule.ok_or_else(|| Problem::not_found(format!("the schedule `{name}` has just been deleted")))?;
@@ -113,10 +113,9 @@ pub(crate) async fn delete(
     State(app): State<Arc<App>>,
     client: Client,
     Path(name): Path<String>,
-    author: Author,
 ) -> Result<NoContent, Problem> {
     check_name(&client, &name)?;
-    author.scope(new_schedule::delete(&*app.store, &name, client.types().cloned())).await?;
+    new_schedule::delete(&*app.store, &name, client.types().cloned()).await?;
     Ok(NoContent)
 }
 
@@ -135,7 +134,7 @@ pub(crate) async fn run(
     let tenants = app.tenants_of(client.name(), [job_type]);
     refuse_suspended(job_type, &app.settings())?;
     let _room = app.gate.reserve(job_type, 1).await?;
-    let result = author.scope(requiring_tenants(tenants, run_now(&*app.store, &name, &app.settings()))).await?;
+    let result = run_now(&*app.store, &author.to_add(tenants), &name, &app.settings()).await?;
     Ok(Json(EnqueuedObject::from(&result)))
 }
 
@@ -146,10 +145,9 @@ pub(crate) async fn pause(
     State(app): State<Arc<App>>,
     client: Client,
     Path(name): Path<String>,
-    author: Author,
 ) -> Result<IfReadable<ScheduleObject>, Problem> {
     require_visible(&app, &client, &name).await?;
-    author.scope(app.store.pause_schedule(&name)).await?;
+    app.store.pause_schedule(&name).await?;
     one(&app, &client, &name).await
 }
 
@@ -157,10 +155,9 @@ pub(crate) async fn resume(
     State(app): State<Arc<App>>,
     client: Client,
     Path(name): Path<String>,
-    author: Author,
 ) -> Result<IfReadable<ScheduleObject>, Problem> {
     require_visible(&app, &client, &name).await?;
-    author.scope(app.store.resume_schedule(&name)).await?;
+    app.store.resume_schedule(&name).await?;
     one(&app, &client, &name).await
 }
 

@@ -57,6 +57,6 @@ pub(crate) async fn send(
         }
         _ => return Err(Problem::bad_request("expected either `id`, or both `type` and `key`")),
     };
-    let sent = author.scope(signal::send(&*app.store, recipient, signal)).await?;
+    let sent = signal::send(&*app.store, &author.to_change(), recipient, signal).await?;
     Ok(Json(sent?))
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use jobq_queue::{JobType, PauseScope, requiring_tenants};
+use jobq_queue::{JobType, PauseScope};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -113,7 +113,7 @@ pub(crate) async fn pause(
     let reason = options.reason.map(|reason| check_reason(&reason)).transpose()?;
     let length = options.for_ms.map(|millis| Duration::from_millis(millis).min(MAX_DELAY));
     let tenants = app.tenants_of(client.name(), [job_type.as_str()]);
-    let pause = author.scope(requiring_tenants(tenants, app.store.pause(scope.clone(), length, reason))).await?;
+    let pause = app.store.pause(&author.to_add(tenants), scope.clone(), length, reason).await?;
     Ok(Json(PauseObject::of(&scope, &pause)))
 }
 
@@ -125,7 +125,7 @@ pub(crate) async fn resume(
     author: Author,
 ) -> Result<Json<PauseObject>, Problem> {
     let scope = scope(&client, &job_type)?;
-    match author.scope(app.store.resume(scope.clone())).await? {
+    match app.store.resume(&author.to_change(), scope.clone()).await? {
         Some(pause) => Ok(Json(PauseObject::of(&scope, &pause))),
         None => Err(Problem::not_found(format!("there is no pause for {scope}"))),
     }

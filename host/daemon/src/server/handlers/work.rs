@@ -28,6 +28,7 @@ use crate::server::app::App;
 use crate::server::paged::{LaterPages, Paged};
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
+use crate::server::request::author::Author;
 use crate::server::request::batch::Batch;
 use crate::server::request::body::JsonBody;
 use crate::server::request::new_jobs::{Admitted, admit};
@@ -368,11 +369,12 @@ impl Level {
 pub(crate) async fn log(
     State(app): State<Arc<App>>,
     client: Client,
+    author: Author,
     JsonBody(LogBody { lease, lines }): JsonBody<LogBody>,
 ) -> Result<NoContent, Problem> {
     let lines = lines.into_iter().map(|line| (line.level.as_str(), line.message)).collect();
     let lease = lease.authorize(&app, &client).await?;
-    to_response(app.external.progress(lease, lines, None).await?)
+    to_response(app.external.progress(&author.to_change(), lease, lines, None).await?)
 }
 
 /// A progress report for an attempt.
@@ -391,6 +393,7 @@ pub(crate) struct ProgressBody {
 pub(crate) async fn progress(
     State(app): State<Arc<App>>,
     client: Client,
+    author: Author,
     JsonBody(ProgressBody { lease, percent, message }): JsonBody<ProgressBody>,
 ) -> Result<NoContent, Problem> {
     if !(0.0..=100.0).contains(&percent) {
@@ -400,7 +403,7 @@ pub(crate) async fn progress(
     let mut message = message.unwrap_or_default();
     message.truncate(message.floor_char_boundary(MAX_MESSAGE));
     let lease = lease.authorize(&app, &client).await?;
-    to_response(app.external.progress(lease, Vec::new(), Some((percent, message))).await?)
+    to_response(app.external.progress(&author.to_change(), lease, Vec::new(), Some((percent, message))).await?)
 }
 
 /// The result of an attempt.
@@ -441,12 +444,17 @@ pub(super) fn max_follow_ups(settings: &Settings) -> usize {
 pub(crate) async fn complete(
     State(app): State<Arc<App>>,
     client: Client,
+    author: Author,
     JsonBody(CompleteBody { lease, result, enqueue, reached }): JsonBody<CompleteBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let result = json_text(result);
     let Admitted { jobs, room: _room, .. } = follow_ups(enqueue.as_deref(), &lease, None, &app, &client).await?;
-    to_response(app.external.report(&lease, Report::Completed { result, follow_ups: jobs, reached }).await?)
+    to_response(
+        app.external
+            .report(&author.to_change(), &lease, Report::Completed { result, follow_ups: jobs, reached })
+            .await?,
+    )
 }
 
 /// Returns the JSON text of `value` exactly as the client sent it, or `null` if the field was missing.
@@ -504,6 +512,7 @@ pub(crate) struct FailBody {
 pub(crate) async fn fail(
     State(app): State<Arc<App>>,
     client: Client,
+    author: Author,
     JsonBody(body): JsonBody<FailBody>,
 ) -> Result<NoContent, Problem> {
     let report = match (body.retry, body.retry_in_ms.map(Duration::from_millis)) {
@@ -514,7 +523,7 @@ pub(crate) async fn fail(
         (_, after) => Report::Failed(body.error, after),
     };
     let lease = body.lease.authorize(&app, &client).await?;
-    to_response(app.external.report(&lease, report).await?)
+    to_response(app.external.report(&author.to_change(), &lease, report).await?)
 }
 
 /// A request to run a job again later.
@@ -532,10 +541,11 @@ pub(crate) struct SnoozeBody {
 pub(crate) async fn snooze(
     State(app): State<Arc<App>>,
     client: Client,
+    author: Author,
     JsonBody(SnoozeBody { lease, for_ms }): JsonBody<SnoozeBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
-    to_response(app.external.report(&lease, Report::Snoozed(Duration::from_millis(for_ms))).await?)
+    to_response(app.external.report(&author.to_change(), &lease, Report::Snoozed(Duration::from_millis(for_ms))).await?)
 }
 
 pub(super) fn to_response(reported: Reported) -> Result<NoContent, Problem> {

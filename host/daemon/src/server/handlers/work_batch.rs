@@ -15,6 +15,7 @@ use crate::api::jobs::new_job::deserialize_some;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
+use crate::server::request::author::Author;
 use crate::server::request::body::JsonBody;
 
 const MAX_COMPLETIONS: usize = 1_000;
@@ -54,6 +55,7 @@ pub(crate) struct CompletionErrors {
 pub(crate) async fn complete(
     State(app): State<Arc<App>>,
     client: Client,
+    author: Author,
     JsonBody(WorkResults { completions }): JsonBody<WorkResults>,
 ) -> Result<Json<CompletionErrors>, Problem> {
     if completions.len() > MAX_COMPLETIONS {
@@ -77,7 +79,7 @@ pub(crate) async fn complete(
         }
     }
 
-    let reported = app.external.report_many(reports).await?;
+    let reported = app.external.report_many(&author.to_change(), reports).await?;
     if let Some(error) = reported.iter().find_map(|reported| reported.as_ref().err()) {
         app.health.request_failed(error);
     }

@@ -19,6 +19,7 @@ use crate::api::jobs::new_job::{JobFields, deserialize_some};
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
+use crate::server::request::author::Author;
 use crate::server::request::body::JsonBody;
 use crate::server::request::new_jobs::Admitted;
 
@@ -102,11 +103,12 @@ impl From<Failure> for StepFailure {
 pub(crate) async fn begin(
     State(app): State<Arc<App>>,
     client: Client,
+    author: Author,
     JsonBody(BeginBody { lease, name, parent, once, reached }): JsonBody<BeginBody>,
 ) -> Result<Json<Begun>, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let step = Begin { name: &name, parent: parent.as_deref(), is_once: once };
-    Ok(Json(app.external.begin_step(&lease, step, &reached).await?.into()))
+    Ok(Json(app.external.begin_step(&author.to_change(), &lease, step, &reached).await?.into()))
 }
 
 /// The result of a finished step.
@@ -141,12 +143,13 @@ pub(crate) fn max_finish(settings: &Settings) -> usize {
 pub(crate) async fn finish(
     State(app): State<Arc<App>>,
     client: Client,
+    author: Author,
     JsonBody(FinishBody { lease, name, value, enqueue, reached }): JsonBody<FinishBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let value = json_text(value);
     let Admitted { jobs, room: _room, .. } = follow_ups(enqueue.as_deref(), &lease, Some(&name), &app, &client).await?;
-    app.external.finish_step(&lease, &name, value, jobs, &reached).await?;
+    app.external.finish_step(&author.to_change(), &lease, &name, value, jobs, &reached).await?;
     Ok(NoContent)
 }
 
@@ -184,6 +187,7 @@ pub(crate) struct Verdict {
 pub(crate) async fn fail(
     State(app): State<Arc<App>>,
     client: Client,
+    author: Author,
     JsonBody(body): JsonBody<FailBody>,
 ) -> Result<Json<Verdict>, Problem> {
     let retry = match (body.fatal, body.retry_in_ms, body.snooze_ms) {
@@ -194,7 +198,8 @@ pub(crate) async fn fail(
         _ => return Err(Problem::bad_request("a failure can have only one of `fatal`, `retry_in_ms` and `snooze_ms`")),
     };
     let lease = body.lease.authorize(&app, &client).await?;
-    let stored = app.external.fail_step(&lease, &body.name, body.failure.into(), retry, body.tries).await?;
+    let stored =
+        app.external.fail_step(&author.to_change(), &lease, &body.name, body.failure.into(), retry, body.tries).await?;
     Ok(Json(Verdict { failure: stored.map(Failure::from) }))
 }
 
@@ -226,10 +231,13 @@ pub(crate) struct Patched {
 pub(crate) async fn patched(
     State(app): State<Arc<App>>,
     client: Client,
+    author: Author,
     JsonBody(PatchBody { lease, id, parent, reached }): JsonBody<PatchBody>,
 ) -> Result<Json<Patched>, Problem> {
     let lease = lease.authorize(&app, &client).await?;
-    Ok(Json(Patched { patched: app.external.patched(&lease, &id, parent.as_deref(), &reached).await? }))
+    Ok(Json(Patched {
+        patched: app.external.patched(&author.to_change(), &lease, &id, parent.as_deref(), &reached).await?,
+    }))
 }
 
 /// A mistake that no retry can fix.
@@ -247,10 +255,11 @@ pub(crate) struct AbortBody {
 pub(crate) async fn abort(
     State(app): State<Arc<App>>,
     client: Client,
+    author: Author,
     JsonBody(AbortBody { lease, error }): JsonBody<AbortBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
-    to_response(app.external.abort(&lease, error).await?)
+    to_response(app.external.abort(&author.to_change(), &lease, error).await?)
 }
 
 /// Names a running job.

@@ -16,6 +16,7 @@ use crate::api::format::instant::millis;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
+use crate::server::request::author::Author;
 use crate::server::request::body::JsonBody;
 
 /// How an awaited job ended.
@@ -115,13 +116,14 @@ pub(crate) struct FirstWorkWait {
 pub(crate) async fn first(
     State(app): State<Arc<App>>,
     client: Client,
+    author: Author,
     JsonBody(WorkWaits { lease, waits, poll, reached }): JsonBody<WorkWaits>,
 ) -> Result<Json<FirstWorkWait>, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let waits: Vec<Wait> = waits.into_iter().map(Wait::try_from).collect::<Result<_, _>>()?;
     let mode = if poll { WaitMode::Poll } else { WaitMode::Suspend };
     let mut response = FirstWorkWait::default();
-    match app.external.wait(&lease, &waits, mode, &reached).await? {
+    match app.external.wait(&author.to_change(), &lease, &waits, mode, &reached).await? {
         Waited::Done(FirstWait { index, outcome: WaitOutcome::Signal(value) }) => {
             response.index = Some(index);
             response.value = Some(value);

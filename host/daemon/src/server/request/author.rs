@@ -1,19 +1,25 @@
-//! Identifies the author of a request, for the audit log.
+//! Identifies the author of a request, and builds the [`WriteContext`] of its writes.
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use jobq_queue::acting_for;
+use jobq_queue::{TenantName, WriteContext};
 
 use super::access::Client;
 use super::guard::FETCH_SITE;
+use super::lock_timeout::LockDeadline;
 use crate::server::problem::Problem;
 use crate::server::transport::peer::Peer;
 
-/// Who made a request, as `NAME@ADDRESS`. `NAME` is the token's name. Without a token, it is `dashboard` for a browser
-/// and `http` for other clients.
-pub(crate) struct Author(Arc<str>);
+/// Who made a request, and how long they will wait for SQLite's write lock.
+pub(crate) struct Author {
+    /// `NAME@ADDRESS`, where `NAME` is the token's name. Without a token, it is `dashboard` for a browser and `http`
+    /// for other clients.
+    name: Arc<str>,
+    lock_deadline: Option<Instant>,
+}
 
 impl<S: Sync> FromRequestParts<S> for Author {
     type Rejection = Problem;
@@ -26,13 +32,20 @@ impl<S: Sync> FromRequestParts<S> for Author {
             _ if parts.headers.contains_key(FETCH_SITE) => "dashboard",
             _ => "http",
         };
-        Ok(Self(format!("{name}@{address}").into()))
+        let lock_deadline = parts.extensions.get().map(|LockDeadline(deadline)| *deadline);
+        Ok(Self { name: format!("{name}@{address}").into(), lock_deadline })
     }
 }
 
 impl Author {
-    /// Runs `change`, so that the audit log attributes its writes to this author.
-    pub(crate) async fn scope<T>(self, change: impl Future<Output = T>) -> T {
-        acting_for(self.0, change).await
+    /// Returns the context of a write that adds jobs, a deployment, a schedule or a pause to the types of `tenants`.
+    pub(crate) fn to_add(&self, tenants: Vec<TenantName>) -> WriteContext {
+        WriteContext { author: self.name.clone(), required_tenants: tenants, lock_deadline: self.lock_deadline }
+    }
+
+    /// Returns the context of a write that changes or deletes what is already stored. It requires no tenant, because an
+    /// erasure deletes those rows whether it comes before or after the write.
+    pub(crate) fn to_change(&self) -> WriteContext {
+        self.to_add(Vec::new())
     }
 }

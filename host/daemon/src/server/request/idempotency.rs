@@ -1,14 +1,13 @@
 //! `Idempotency-Key`: lets a client retry a request without enqueueing duplicates.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use axum::http::StatusCode;
 use axum::http::header::{HeaderMap, HeaderName};
-use jobq_queue::{
-    Digest, Enqueued, KeyedResponse, NewJob, RequestKey, StoreError, requiring_tenants, with_lock_timeout,
-};
+use jobq_queue::{Digest, Enqueued, KeyedResponse, NewJob, RequestKey, StoreError, WriteContext};
 
 use super::access::Client;
+use super::author::Author;
 use super::new_jobs::Admitted;
 use crate::server::app::App;
 use crate::server::problem::Problem;
@@ -41,6 +40,7 @@ pub(crate) fn key_of(headers: &HeaderMap, body: &[u8], client: &Client) -> Resul
 /// jobs are no longer valid, for example because a parent has died since.
 pub(crate) async fn enqueue(
     app: &App,
+    author: &Author,
     key: Option<RequestKey>,
     jobs: Result<Admitted<'_>, Problem>,
     lock_timeout: Option<Duration>,
@@ -48,13 +48,13 @@ pub(crate) async fn enqueue(
     let response = match jobs {
         // `_room` keeps the jobs' reservation until they have been written.
         Ok(Admitted { jobs, room: _room, tenants }) => {
-            let write = requiring_tenants(tenants, write(app, key, jobs));
-            match lock_timeout {
-                None => write.await?,
-                Some(timeout) => match with_lock_timeout(timeout, write).await {
-                    Err(StoreError::Busy) => replay(app, key).await?.ok_or_else(Problem::database_locked)?,
-                    written => written?,
-                },
+            let lock_deadline = lock_timeout.and_then(|timeout| Instant::now().checked_add(timeout));
+            let context = WriteContext { lock_deadline, ..author.to_add(tenants) };
+            match write(app, &context, key, jobs).await {
+                Err(StoreError::Busy) if lock_timeout.is_some() => {
+                    replay(app, key).await?.ok_or_else(Problem::database_locked)?
+                }
+                written => written?,
             }
         }
         Err(problem) if problem.is_forbidden() => return Err(problem),
@@ -70,10 +70,15 @@ pub(crate) async fn enqueue(
     }
 }
 
-async fn write(app: &App, key: Option<RequestKey>, jobs: Vec<NewJob>) -> Result<KeyedResponse, StoreError> {
+async fn write(
+    app: &App,
+    context: &WriteContext,
+    key: Option<RequestKey>,
+    jobs: Vec<NewJob>,
+) -> Result<KeyedResponse, StoreError> {
     match key {
-        Some(key) => app.store.enqueue_once(key, jobs).await,
-        None => app.store.enqueue(jobs).await.map(KeyedResponse::First),
+        Some(key) => app.store.enqueue_once(context, key, jobs).await,
+        None => app.store.enqueue(context, jobs).await.map(KeyedResponse::First),
     }
 }
 

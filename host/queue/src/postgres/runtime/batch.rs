@@ -1,16 +1,15 @@
 //! A batch: the commands from several callers that the writer runs in one transaction.
 
 use std::any::Any;
-use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
-use crate::StoreError;
 use crate::engine::backend::BatchOrder;
-use crate::model::author::author;
+use crate::ops::tenants::rows;
 use crate::postgres::db::error::{Error, Result};
 use crate::postgres::db::session::Session;
 use crate::sql::LocalFuture;
+use crate::{StoreError, WriteContext};
 
 type Reply<T> = oneshot::Sender<Result<T, StoreError>>;
 
@@ -39,18 +38,17 @@ pub(crate) type Batch = Vec<Box<dyn AnyCommand>>;
 
 /// One call of the operation `write`. Its result is kept until the transaction has ended, and then sent to the caller.
 pub(crate) struct Command<R, T, W> {
+    context: WriteContext,
     order: BatchOrder,
     request: R,
     write: W,
-    author: Arc<str>,
     result: Option<Result<T>>,
     reply: Reply<T>,
 }
 
 impl<R, T, W: AsyncFn(&Session, &R) -> Result<T>> Command<R, T, W> {
-    /// Creates a command. Its changes are attributed to the user for whom the current task is acting.
-    pub(crate) fn new(order: BatchOrder, request: R, write: W, reply: Reply<T>) -> Self {
-        Self { order, request, write, author: author(), result: None, reply }
+    pub(crate) fn new(context: WriteContext, order: BatchOrder, request: R, write: W, reply: Reply<T>) -> Self {
+        Self { context, order, request, write, result: None, reply }
     }
 }
 
@@ -70,7 +68,8 @@ where
 
     fn write<'a>(&'a mut self, db: &'a Session) -> LocalFuture<'a, Result<()>> {
         Box::pin(async move {
-            let db = db.acting_for(self.author.clone());
+            let db = db.acting_for(self.context.author.clone());
+            rows::require(&db, &self.context.required_tenants).await?;
             self.result = Some(Ok((self.write)(&db, &self.request).await?));
             Ok(())
         })

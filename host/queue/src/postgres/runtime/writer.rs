@@ -23,7 +23,7 @@ use crate::postgres::db::error::Result;
 use crate::postgres::db::link::Link;
 use crate::postgres::db::session::{Session, Shared};
 use crate::postgres::dispatch::claim;
-use crate::{Claim, LongPoll, StoreError, WriteTimes};
+use crate::{Claim, LongPoll, StoreError, WriteContext, WriteTimes};
 
 /// The maximum number of commands in one transaction.
 const MAX_BATCH: usize = 1024;
@@ -73,19 +73,25 @@ impl Writer {
     }
 
     /// Runs `write` in the next transaction. If that transaction is rolled back and retried, `write` is called again.
-    pub(crate) async fn write<R, T, W>(&self, order: BatchOrder, request: R, write: W) -> Result<T, StoreError>
+    pub(crate) async fn write_for<R, T, W>(
+        &self,
+        context: &WriteContext,
+        order: BatchOrder,
+        request: R,
+        write: W,
+    ) -> Result<T, StoreError>
     where
         R: Send + 'static,
         T: Send + 'static,
         W: AsyncFn(&Session, &R) -> Result<T> + Send + 'static,
     {
         let (reply, received) = oneshot::channel();
-        self.send(Box::new(Command::new(order, request, write, reply)))?;
+        self.send(Box::new(Command::new(context.clone(), order, request, write, reply)))?;
         received.await.unwrap_or(Err(StoreError::Closed))
     }
 
     /// Runs `write` in a transaction of its own, and returns without waiting for it. A failure is only logged.
-    pub(crate) fn write_in_background<R, W>(&self, request: R, write: W)
+    pub(crate) fn write_in_background<R, W>(&self, context: &WriteContext, request: R, write: W)
     where
         R: Send + 'static,
         W: AsyncFn(&Session, &R) -> Result<()> + Send + 'static,
@@ -93,7 +99,7 @@ impl Writer {
         let (reply, received) = oneshot::channel();
         // Sending fails only if the writer is closed. The write is then skipped, and the task below ends without
         // logging.
-        _ = self.send(Box::new(Command::new(BatchOrder::Alone, request, write, reply)));
+        _ = self.send(Box::new(Command::new(context.clone(), BatchOrder::Alone, request, write, reply)));
         tokio::spawn(async {
             if let Ok(Err(error)) = received.await {
                 tracing::warn!("cannot update a running job whose row another transaction has locked: {error}");
@@ -204,7 +210,7 @@ impl WriterTask {
     fn long_poll(&self) -> Option<Box<dyn AnyCommand>> {
         let (request, reply) = self.inbox.shared.long_poll.lock().take()?.take()?;
         let write = async |db: &Session, request: &Claim| claim::claim(db, request).await;
-        Some(Box::new(Command::new(BatchOrder::Last, request, write, reply)))
+        Some(Box::new(Command::new(WriteContext::local().clone(), BatchOrder::Last, request, write, reply)))
     }
 
     /// Runs the batch in a transaction, and retries until it commits or fails for good.

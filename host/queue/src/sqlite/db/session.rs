@@ -10,12 +10,11 @@ use std::time::Duration;
 use rusqlite::{CachedStatement, Connection, OptionalExtension, Params, Result, Row};
 
 use super::statement::Statement;
-use crate::model::author::author;
 use crate::model::stats::activity::Tally;
 use crate::model::value::table_name::TableName;
 use crate::policy::round_robin::Cursor;
 use crate::sql::{self, OnRow, Sql, sql};
-use crate::{JobRef, JobType, ManualClock, Timestamp};
+use crate::{JobRef, JobType, ManualClock, Timestamp, WriteContext};
 
 /// Runs statements on a connection, and holds the state of its current transaction. Statements are written as if the
 /// queue were named `jobs`, and the session substitutes the real name.
@@ -65,7 +64,7 @@ impl<'c> Session<'c> {
             now: Cell::new(now),
             statements: RefCell::default(),
             shared: RefCell::default(),
-            author: RefCell::new(author()),
+            author: RefCell::new(WriteContext::local().author.clone()),
             round_robin_positions: RefCell::default(),
             tally: RefCell::default(),
             next_upkeep: Cell::new(now.after(Self::UPKEEP_INTERVAL)),

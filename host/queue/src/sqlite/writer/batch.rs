@@ -2,21 +2,20 @@
 
 use std::any::Any;
 use std::iter;
-use std::sync::Arc;
 use std::time::Instant;
 
 use rusqlite::Result;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
-use crate::StoreError;
 use crate::engine::backend::BatchOrder;
-use crate::model::author::author;
+use crate::ops::tenants::rows;
 use crate::sql::sql;
 use crate::sqlite::db::error;
 use crate::sqlite::db::session::Session;
+use crate::sqlite::db::tx::block_on;
 use crate::sqlite::stats::activity;
-use crate::store::lock_timeout;
+use crate::{StoreError, WriteContext};
 
 /// The largest batch whose replies the writer thread sends itself. A task on the runtime sends those of a larger batch,
 /// because waking a caller from outside the runtime costs several times as much.
@@ -41,35 +40,25 @@ pub(crate) enum Operation<R, T> {
 
 /// One caller's request to the writer thread: an operation, its arguments, and the channel for the reply.
 pub(crate) struct Command<R, T> {
+    context: WriteContext,
     order: BatchOrder,
     request: R,
     precheck: Option<Precheck<R, T>>,
     operation: Operation<R, T>,
-    author: Arc<str>,
-    lock_deadline: Option<Instant>,
     result: Option<Result<T>>,
     reply: oneshot::Sender<Result<T, StoreError>>,
 }
 
 impl<R, T> Command<R, T> {
-    /// Creates a command. The author for the audit log and the lock timeout are both taken from the current task.
     pub(crate) fn new(
+        context: WriteContext,
         order: BatchOrder,
         request: R,
         precheck: Option<Precheck<R, T>>,
         operation: Operation<R, T>,
         reply: oneshot::Sender<Result<T, StoreError>>,
     ) -> Self {
-        Self {
-            order,
-            request,
-            precheck,
-            operation,
-            author: author(),
-            lock_deadline: lock_timeout::deadline(),
-            result: None,
-            reply,
-        }
+        Self { context, order, request, precheck, operation, result: None, reply }
     }
 }
 
@@ -102,7 +91,7 @@ impl<R: Send + 'static, T: Send + 'static> AnyCommand for Command<R, T> {
     }
 
     fn has_timed_out(&self, now: Instant) -> bool {
-        self.lock_deadline.is_some_and(|deadline| deadline <= now)
+        self.context.lock_deadline.is_some_and(|deadline| deadline <= now)
     }
 
     fn has_precheck(&self) -> bool {
@@ -117,9 +106,10 @@ impl<R: Send + 'static, T: Send + 'static> AnyCommand for Command<R, T> {
     }
 
     fn write(&mut self, session: &Session<'_>, following: &mut [Box<dyn AnyCommand>]) -> Result<usize> {
-        session.set_author(self.author.clone());
+        session.set_author(self.context.author.clone());
         match self.operation {
             Operation::Single(write) => {
+                block_on(rows::require(session, &self.context.required_tenants))?;
                 self.result = Some(Ok(write(session, &self.request)?));
                 Ok(0)
             }

@@ -37,7 +37,7 @@ use super::options::QueueOptions;
 use super::stats::{activity, upkeep};
 use crate::engine::backend::BatchOrder;
 use crate::sql::{Sql, sql};
-use crate::{LongPoll, StoreError, WriteTimes};
+use crate::{LongPoll, StoreError, WriteContext, WriteTimes};
 
 /// The maximum number of commands in one transaction.
 const MAX_BATCH: usize = 1024;
@@ -131,18 +131,34 @@ impl WriterThread {
     ///
     /// It may run more than once: a batch in which a command fails is rolled back and repeated, with a savepoint for
     /// each command.
+    pub(super) async fn write_for<R, T>(
+        &self,
+        context: &WriteContext,
+        order: BatchOrder,
+        request: R,
+        write: Write<R, T>,
+    ) -> Result<T, StoreError>
+    where
+        R: Send + 'static,
+        T: Send + 'static,
+    {
+        self.send(context.clone(), order, request, None, Operation::Single(write)).await
+    }
+
+    /// Like [`write_for`](Self::write_for), for the store's own upkeep.
     pub(super) async fn write<R, T>(&self, order: BatchOrder, request: R, write: Write<R, T>) -> Result<T, StoreError>
     where
         R: Send + 'static,
         T: Send + 'static,
     {
-        self.send(order, request, None, Operation::Single(write)).await
+        self.write_for(WriteContext::local(), order, request, write).await
     }
 
     /// Runs `write` in the next transaction, where one call of it handles this request and adjacent ones of the same
     /// type. It may run more than once, because a batch in which a command fails is repeated.
     pub(super) async fn write_joined<R, T>(
         &self,
+        lock_deadline: Option<Instant>,
         order: BatchOrder,
         request: R,
         write: WriteJoined<R, T>,
@@ -151,7 +167,8 @@ impl WriterThread {
         R: Send + 'static,
         T: Send + 'static,
     {
-        self.send(order, request, None, Operation::Joined(write)).await
+        let context = WriteContext { lock_deadline, ..WriteContext::local().clone() };
+        self.send(context, order, request, None, Operation::Joined(write)).await
     }
 
     /// Runs `write` in the next transaction, unless the read-only `precheck` can supply the result. The precheck is
@@ -167,11 +184,12 @@ impl WriterThread {
         R: Send + 'static,
         T: Send + 'static,
     {
-        self.send(order, request, Some(precheck), Operation::Single(write)).await
+        self.send(WriteContext::local().clone(), order, request, Some(precheck), Operation::Single(write)).await
     }
 
     async fn send<R, T>(
         &self,
+        context: WriteContext,
         order: BatchOrder,
         request: R,
         precheck: Option<Precheck<R, T>>,
@@ -183,7 +201,7 @@ impl WriterThread {
     {
         self.shared.runtime.get_or_init(Handle::current);
         let (reply, received) = oneshot::channel();
-        let command = Command::new(order, request, precheck, operation, reply);
+        let command = Command::new(context, order, request, precheck, operation, reply);
         self.inbox.send(Message::Do(Box::new(command))).map_err(|_| StoreError::Closed)?;
         received.await.unwrap_or(Err(StoreError::Closed))
     }
@@ -297,7 +315,8 @@ impl<'c> WriterLoop<'c> {
     /// Takes the waiting long poll, if there is one, and turns it into a claim command.
     fn long_poll(&self) -> Option<Box<dyn AnyCommand>> {
         let (request, reply) = self.shared.long_poll().take()?.take()?;
-        Some(Box::new(Command::new(BatchOrder::Last, request, None, Operation::Single(claim::claim), reply)))
+        let context = WriteContext::local().clone();
+        Some(Box::new(Command::new(context, BatchOrder::Last, request, None, Operation::Single(claim::claim), reply)))
     }
 
     /// Answers the commands that turn out to need no write, and returns the rest. If any command has no precheck, the

@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use jobq_harness::Backend;
 use jobq_memory::MemoryStore;
-use jobq_queue::model::author::author;
 use jobq_queue::postgres::{PostgresOptions, PostgresStore};
 use jobq_queue::sqlite::SqliteStore;
 use jobq_queue::{
     Delivery, Dependency, Durability, Id, ManualClock, NewJob, OpenMode, Producer, QueueOptions, Recipient, Signal,
-    Status, Store, TableName, Timestamp,
+    Status, Store, TableName, Timestamp, WriteContext,
 };
 use tempfile::TempDir;
 
@@ -60,12 +59,12 @@ impl Application {
     /// caller supplies the job's `status`.
     pub(super) async fn signal(&self, id: &Id, status: Status, signal: Signal, now: Timestamp) -> Delivery {
         if let Self::Memory(store) = self {
-            return store.signal(Recipient::Id(id.clone()), signal).await.unwrap().unwrap().1;
+            return store.signal(WriteContext::local(), Recipient::Id(id.clone()), signal).await.unwrap().unwrap().1;
         }
         let insert = |time: String| {
             let name = signal.name();
             let value = signal.value();
-            let author = author();
+            let author = &WriteContext::local().author;
             format!(
                 r#"INSERT INTO "{TABLE}__signals" (seq, name, value, sent_at, sent_by)
                    VALUES ((SELECT seq FROM "{TABLE}" WHERE id = '{id}'), '{name}', '{value}', {time}, '{author}')"#

@@ -11,7 +11,7 @@ use jobq_queue::{
     Filter, Group, HookAdvance, HookState, Id, Job, JobRef, JobType, Key, KeyedResponse, ManualClock, NamedWait,
     NewJob, OnDuplicate, PauseScope, Payload, Progress, Receipt, Recipient, RequestKey, Retention, Retried,
     ScheduleSpec, Signal, Status, StepBegin, StepFail, StepFinish, StepWait, StepWrite, Store, StoreError, Tags, Tick,
-    Ticked, Timestamp, TypeLimits, WaitCondition, WaitReply, Want,
+    Ticked, Timestamp, TypeLimits, WaitCondition, WaitReply, Want, WriteContext,
 };
 
 use super::backend::{self, Application};
@@ -114,14 +114,15 @@ impl Run {
         match *operation {
             Operation::Enqueue(ref specs) => {
                 let jobs = self.new_jobs(specs, false);
-                let results = self.noted(unless_cycle(store.enqueue(jobs.clone()).await)?);
+                let results = self.noted(unless_cycle(store.enqueue(WriteContext::local(), jobs.clone()).await)?);
                 return Ok(Fact::Enqueued(jobs.into_iter().zip(results.unwrap_or_default()).collect()));
             }
             Operation::EnqueueOnce { key, body, ref specs } => {
                 let request = RequestKey { key: Digest([key; 32]), body: Digest([body; 32]) };
                 let jobs = self.new_jobs(specs, false);
                 self.note(&store.replay(request).await?);
-                let response = self.noted(unless_cycle(store.enqueue_once(request, jobs.clone()).await)?);
+                let response =
+                    self.noted(unless_cycle(store.enqueue_once(WriteContext::local(), request, jobs.clone()).await)?);
                 if let Some(KeyedResponse::First(results)) = response {
                     return Ok(Fact::Enqueued(jobs.into_iter().zip(results).collect()));
                 }
@@ -137,7 +138,7 @@ impl Run {
             Operation::Signal { job, name, route } => return self.signal(job, name, route).await,
             Operation::Cancel(job) => {
                 let Some(id) = self.pick(job, |status| !status.is_terminal()) else { return Ok(Fact::Nothing) };
-                if let Cancelled::From(_) = self.noted(store.cancel(&id).await?) {
+                if let Cancelled::From(_) = self.noted(store.cancel(WriteContext::local(), &id).await?) {
                     return Ok(Fact::Cancelled(vec![id]));
                 }
             }
@@ -148,7 +149,7 @@ impl Run {
                 let due = due.map(|due| due.due(now));
                 let group = group.map(group_of);
                 let edit = Edit { payload, priority, due, group, ..Edit::default() };
-                if self.noted(store.edit(&id, edit).await?) == Edited::Done {
+                if self.noted(store.edit(WriteContext::local(), &id, edit).await?) == Edited::Done {
                     return Ok(Fact::Edited(id));
                 }
             }
@@ -157,16 +158,17 @@ impl Run {
             }
             Operation::Pause { job_type, minutes } => {
                 let length = minutes.map(|minutes| minutes * MINUTE);
-                let pause = self.noted(store.pause(scope(job_type), length, Some("why".into())).await?);
+                let pause =
+                    self.noted(store.pause(WriteContext::local(), scope(job_type), length, Some("why".into())).await?);
                 return Ok(Fact::Paused(scope(job_type), Some(pause)));
             }
             Operation::Resume { job_type } => {
-                self.note(&store.resume(scope(job_type)).await?);
+                self.note(&store.resume(WriteContext::local(), scope(job_type)).await?);
                 return Ok(Fact::Paused(scope(job_type), None));
             }
             Operation::SetLimits { job_type, total, per_group } => {
                 let limits = TypeLimits { total: total.quota(), per_group: per_group.quota() };
-                store.set_limits(vec![(named(job_type), limits)]).await?;
+                store.set_limits(WriteContext::local(), vec![(named(job_type), limits)]).await?;
                 return Ok(Fact::Limited(named(job_type), limits));
             }
             Operation::Expire { by_type } => {
@@ -302,10 +304,16 @@ impl Run {
             }
             Work::Fail { outcome, next, holds_group } => {
                 let end = Receipt { group_hold: holds_group.then_some(2 * MINUTE), ..end };
-                store.fail(end, AttemptFailure { outcome, error: "no luck".into(), next }).await? == AttemptWrite::Done
+                store
+                    .fail(WriteContext::local(), end, AttemptFailure { outcome, error: "no luck".into(), next })
+                    .await?
+                    == AttemptWrite::Done
             }
             Work::Snooze => {
-                store.snooze(end, self.oracle.waits(&job.id).delay(&job).unwrap_or(MINUTE)).await? == AttemptWrite::Done
+                store
+                    .snooze(WriteContext::local(), end, self.oracle.waits(&job.id).delay(&job).unwrap_or(MINUTE))
+                    .await?
+                    == AttemptWrite::Done
             }
             // A handler doesn't get past a wait that has suspended it.
             Work::Wait { .. } if self.oracle.waits(&job.id).delay(&job).is_some() => {
@@ -324,7 +332,12 @@ impl Run {
             Work::ExpireClaimed => store.expire_claimed(lease).await? == AttemptWrite::Done,
             Work::Heartbeat => {
                 let progress = Some((50, "half".to_owned()));
-                store.save_progress(vec![Progress { lease: lease.clone(), lines: vec![line("hi")], progress }]).await?;
+                store
+                    .save_progress(
+                        WriteContext::local(),
+                        vec![Progress { lease: lease.clone(), lines: vec![line("hi")], progress }],
+                    )
+                    .await?;
                 self.note(&store.lease_states(vec![lease.clone()]).await?);
                 self.noted(store.renew(vec![lease]).await?).is_empty()
             }
@@ -338,7 +351,9 @@ impl Run {
                     let has_failed = stored.iter().any(|step| step.name == name && step.error.is_some());
                     let jobs = self.new_jobs(specs, false);
                     let finish = StepFinish { lease, name, value, follow_ups: jobs.clone(), holders: Vec::new() };
-                    if self.noted(unless_cycle(store.finish_step(finish).await)?).is_none() || has_failed {
+                    if self.noted(unless_cycle(store.finish_step(WriteContext::local(), finish).await)?).is_none()
+                        || has_failed
+                    {
                         let work = Work::Step { name: 0, finishes: false, follow_ups: Vec::new() };
                         return Ok(Fact::Worked { job: Box::new(job), work, is_written, follow_ups });
                     }
@@ -359,7 +374,7 @@ impl Run {
                 let name = step_name(name);
                 let failure =
                     StepFail { lease, name, error: "no luck".into(), details: "{}".into(), next, group_hold: None };
-                store.fail_step(failure).await? == StepWrite::Done
+                store.fail_step(WriteContext::local(), failure).await? == StepWrite::Done
             }
         };
         Ok(Fact::Worked { job: Box::new(job), work: work.clone(), is_written, follow_ups })
@@ -372,7 +387,7 @@ impl Run {
 
     async fn begin_step(&mut self, job: &Claimed, name: u8) -> Checked<StepWrite> {
         let step = self.next_step(job, step_name(name)).await?;
-        let written = self.store.begin_step(step).await?;
+        let written = self.store.begin_step(WriteContext::local(), step).await?;
         Ok(self.noted(written))
     }
 
@@ -437,7 +452,7 @@ impl Run {
         let waits = vec![NamedWait { name, position, condition }];
         let readable = if may_read { (0..TYPES.len()).map(named).collect() } else { Default::default() };
         let wait = StepWait { lease, attempt, digest, waits, readable, max_size: 1 << 20, suspends: true };
-        let reply = self.store.wait(wait).await?;
+        let reply = self.store.wait(WriteContext::local(), wait).await?;
         Ok(self.noted(reply))
     }
 
@@ -456,7 +471,7 @@ impl Run {
             }
             (Route::ByKey, Some(key)) => {
                 let recipient = Recipient::Key(job_type(&job.job_type), Key::parse(key).unwrap());
-                let sent = self.store.signal(recipient, signal.clone()).await?;
+                let sent = self.store.signal(WriteContext::local(), recipient, signal.clone()).await?;
                 let is_waiting = |id: &Id| self.oracle.waits_for_signal(id, signal.name(), now);
                 if self.oracle.keys.check_signal(&job.id, sent.as_ref(), self.oracle.jobs(), is_waiting)? {
                     self.note(&sent);
@@ -464,7 +479,7 @@ impl Run {
                 }
                 sent
             }
-            _ => self.store.signal(Recipient::Id(job.id), signal.clone()).await?,
+            _ => self.store.signal(WriteContext::local(), Recipient::Id(job.id), signal.clone()).await?,
         };
         let Some((id, delivery)) = self.noted(sent) else { return Ok(Fact::Nothing) };
         let job = self.oracle.job(&id).unwrap().clone();
@@ -488,8 +503,8 @@ impl Run {
             Some(name) => DropSteps::From(step_name(name)),
         };
         let retried = match new_payload.then(|| self.payload()) {
-            Some(payload) => self.store.retry_with(&id, policies(), steps, payload).await?,
-            None => self.store.retry(&id, policies(), steps).await?,
+            Some(payload) => self.store.retry_with(WriteContext::local(), &id, policies(), steps, payload).await?,
+            None => self.store.retry(WriteContext::local(), &id, policies(), steps).await?,
         };
         let ids: Vec<Id> = matches!(self.noted(retried), Retried::From(_)).then_some(id).into_iter().collect();
         for id in &ids {
@@ -508,11 +523,14 @@ impl Run {
         let selected = self.noted(store.select(filter).await?);
         Ok(match action {
             Bulk::Cancel => {
-                let result = self.noted(store.cancel_many(selected.jobs, from, Cascade::Awaited).await?);
+                let result =
+                    self.noted(store.cancel_many(WriteContext::local(), selected.jobs, from, Cascade::Awaited).await?);
                 Fact::Cancelled(if result.moved > 0 { selected.first } else { Vec::new() })
             }
             Bulk::Retry => {
-                self.note(&store.retry_many(selected.jobs, from, policies(), DropSteps::None).await?);
+                self.note(
+                    &store.retry_many(WriteContext::local(), selected.jobs, from, policies(), DropSteps::None).await?,
+                );
                 for id in &selected.first {
                     if store
                         .find(id)
@@ -525,7 +543,7 @@ impl Run {
                 Fact::Retried { ids: selected.first, drops_steps: false }
             }
             Bulk::Delete => {
-                self.note(&store.delete_many(selected.jobs, from).await?);
+                self.note(&store.delete_many(WriteContext::local(), selected.jobs, from).await?);
                 Fact::Deleted(selected.first)
             }
         })

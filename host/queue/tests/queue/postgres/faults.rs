@@ -8,7 +8,9 @@ use std::time::Duration;
 use jobq_harness::postgres::Server;
 use jobq_queue::postgres::{PostgresOptions, PostgresStore};
 use jobq_queue::prelude::*;
-use jobq_queue::{AttemptWrite, ChangeCursor, Durability, Id, OpenMode, Outcome, Status, Store, StoreError};
+use jobq_queue::{
+    AttemptWrite, ChangeCursor, Durability, Id, OpenMode, Outcome, Status, Store, StoreError, WriteContext,
+};
 use tokio::time::sleep;
 use tokio_postgres::Client;
 
@@ -56,7 +58,7 @@ impl Load {
                 let mut added = BTreeSet::new();
                 while !is_over.load(Ordering::SeqCst) || added.len() < 10 {
                     let jobs = vec![job("work"), job("work")];
-                    let results = persist(|| store.enqueue(jobs.clone())).await;
+                    let results = persist(|| store.enqueue(WriteContext::local(), jobs.clone())).await;
                     added.extend(results.iter().map(|result| result.id().clone()));
                 }
                 added
@@ -160,7 +162,7 @@ async fn a_commit_without_a_reply_is_neither_lost_nor_repeated() {
     let store = PostgresStore::open(durable(&proxy.url()), OpenMode::Create).unwrap();
     for (number, cut) in [Cut::Request, Cut::Reply, Cut::Reply, Cut::Request].into_iter().enumerate() {
         proxy.cut_next(cut);
-        let added = store.enqueue(vec![job("work")]).await.unwrap().remove(0);
+        let added = store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap().remove(0);
         assert!(proxy.has_cut(), "{cut:?}");
         assert_eq!(store.counts().await.unwrap()[&Status::Pending], number as u64 + 1, "{cut:?}");
         assert!(store.find(added.id()).await.unwrap().is_some());
@@ -180,7 +182,7 @@ async fn a_server_that_only_reads_is_left_as_soon_as_it_writes_again() {
     let server = Server::start();
     let options = durable(server.url());
     let store = PostgresStore::open(options.clone(), OpenMode::Create).unwrap();
-    store.enqueue(vec![job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     let admin = connect(server.url(), "jobq").await;
     let set = async |value: &str| {
         // This imitates a failover, after which new connections lead to a demoted, read-only server.
@@ -189,11 +191,11 @@ async fn a_server_that_only_reads_is_left_as_soon_as_it_writes_again() {
         terminate(&admin, &options).await;
     };
     set("on").await;
-    let refused = store.enqueue(vec![job("work")]).await.unwrap_err();
+    let refused = store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap_err();
     assert!(matches!(refused, StoreError::ReadOnly(_)) && refused.is_transient(), "{refused:?}");
     assert_eq!(store.counts().await.unwrap()[&Status::Pending], 1, "reading still works");
     set("off").await;
-    store.enqueue(vec![job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     assert_eq!(store.counts().await.unwrap()[&Status::Pending], 2);
 }
 
@@ -203,7 +205,7 @@ async fn a_lock_on_the_table_delays_calls() {
     let store = PostgresStore::open(options.clone(), OpenMode::Create).unwrap();
     let other = connect(url(), "jobq").await;
     other.batch_execute(&format!("BEGIN; LOCK TABLE {}.jobs", options.schema)).await.unwrap();
-    let enqueue = store.enqueue(vec![job("work")]);
+    let enqueue = store.enqueue(WriteContext::local(), vec![job("work")]);
     tokio::pin!(enqueue);
     assert!(tokio::time::timeout(Duration::from_secs(1), &mut enqueue).await.is_err());
     other.batch_execute("COMMIT").await.unwrap();

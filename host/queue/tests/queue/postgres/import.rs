@@ -6,7 +6,9 @@ use std::sync::Arc;
 use jobq_queue::postgres::{ImportError, PostgresOptions, PostgresStore, import};
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
-use jobq_queue::{Dependency, Filter, Job, LogCursor, ManualClock, PauseScope, Payload, Status, Store, Timestamp};
+use jobq_queue::{
+    Dependency, Filter, Job, LogCursor, ManualClock, PauseScope, Payload, Status, Store, Timestamp, WriteContext,
+};
 use tempfile::TempDir;
 
 use super::external::connect;
@@ -47,13 +49,17 @@ async fn every_job_arrives_with_all_that_belongs_to_it() {
     let finished = queue.running().await;
     suspend(&queue, &waiter, Some(HOUR)).await;
     send(&queue, &finished.id, "a\\b", r#""\\ \u0000""#).await;
-    queue.store.cancel(&finished.id).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &finished.id).await.unwrap();
     let parent = queue.add(due_in(HOUR)).await;
     let mut child = keyed("key \u{fdd0}");
     child.payload = Payload::parse("\"\u{fdd0}\"".to_owned(), 99).unwrap();
     child.after = vec![Dependency { parent: parent.clone(), any_end: false }];
     let child = queue.add(child).await;
-    queue.store.pause(PauseScope::Type(job_type("other")), None, Some("a\tb\\n\n\0".to_owned())).await.unwrap();
+    queue
+        .store
+        .pause(WriteContext::local(), PauseScope::Type(job_type("other")), None, Some("a\tb\\n\n\0".to_owned()))
+        .await
+        .unwrap();
     let before = everything(&*queue.store).await;
     let types = queue.store.types().await.unwrap();
     queue.store.close().await;
@@ -72,8 +78,8 @@ async fn every_job_arrives_with_all_that_belongs_to_it() {
     assert_eq!(everything(&store).await, before);
     assert_eq!(format!("{:?}", store.types().await.unwrap()), format!("{types:?}"));
     // A new job's row number doesn't collide with an imported one, and the child still depends on its parent.
-    store.enqueue(vec![job("new")]).await.unwrap();
-    store.cancel(&parent).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("new")]).await.unwrap();
+    store.cancel(WriteContext::local(), &parent).await.unwrap();
     store.claim(claim("work", 9)).await.unwrap();
     assert_eq!(store.find(&child).await.unwrap().unwrap().status, Status::Cancelled);
     let queue = Queue::of(Arc::new(store));
@@ -89,7 +95,7 @@ async fn deployments_and_usage_arrive() {
     let from = QueueOptions { clock: Some(clock.clone()), ..QueueOptions::new(directory.path().join("queue.db")) };
     let queue = Queue::of(Arc::new(SqliteStore::open(from.clone(), OpenMode::Create).unwrap()));
     let first = with_secrets("work", 1);
-    queue.store.deploy(first.clone()).await.unwrap();
+    queue.store.deploy(WriteContext::local(), first.clone()).await.unwrap();
     queue.deploy("work", 2).await;
     // The first attempt moves to the usage table, and the second is still in the activity table.
     queue.run_each(&["work"]).await;
@@ -116,7 +122,7 @@ async fn deployments_and_usage_arrive() {
 #[test]
 async fn an_interrupted_move_leaves_nothing_and_can_be_repeated() {
     let (_directory, from, queue) = sqlite();
-    queue.store.enqueue((0..9_000).map(|_| job("work")).collect()).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), (0..9_000).map(|_| job("work")).collect()).await.unwrap();
     queue.store.close().await;
     let to = options();
     let options = to.clone();
@@ -153,7 +159,7 @@ async fn a_queue_with_jobs_of_its_own_is_left_alone() {
     queue.store.close().await;
     let to = options();
     let store = PostgresStore::open(to.clone(), OpenMode::Create).unwrap();
-    store.enqueue(vec![job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     let refused = tokio::task::spawn_blocking(move || import(&from, &to, |_, _| {})).await.unwrap();
     assert!(matches!(refused, Err(ImportError::InUse)), "{refused:?}");
     assert_eq!(store.claim(claim("work", 9)).await.unwrap().jobs.len(), 1);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{ChangeCursor, Claim, Group, Id, NewJob, Schedules, Tick, Ticked};
+use jobq_queue::{ChangeCursor, Claim, Group, Id, NewJob, Schedules, Tick, Ticked, WriteContext};
 use tokio::time::timeout;
 
 use super::locks::{child_of, lock, with_application};
@@ -69,7 +69,7 @@ async fn locked_jobs_hold_up_no_lower_priority_and_no_other_type() {
     for group in [None, Group::parse("a").ok()] {
         let (queue, application) = with_application().await;
         let urgent = (0..300).map(|_| NewJob { priority: 9, group: group.clone(), ..job("work") }).collect();
-        queue.store.enqueue(urgent).await.unwrap();
+        queue.store.enqueue(WriteContext::local(), urgent).await.unwrap();
         let lower = queue.add(NewJob { group: group.clone(), ..job("work") }).await;
         let other = queue.add(job("other")).await;
         application.batch_execute("BEGIN; SELECT FROM jobs WHERE priority = 9 FOR UPDATE").await.unwrap();
@@ -113,7 +113,11 @@ async fn a_locked_schedule_is_not_waited_for() {
 #[test]
 async fn many_locked_groups_hold_up_no_other_group() {
     let (queue, application) = with_application().await;
-    queue.store.enqueue((0..300).map(|number| of_group(&format!("a{number}"))).collect()).await.unwrap();
+    queue
+        .store
+        .enqueue(WriteContext::local(), (0..300).map(|number| of_group(&format!("a{number}"))).collect())
+        .await
+        .unwrap();
     application.batch_execute("BEGIN; SELECT FROM jobs FOR UPDATE").await.unwrap();
     let free = queue.add(of_group("z")).await;
     assert_eq!(claimed_ids(&queue, 1).await, [free]);

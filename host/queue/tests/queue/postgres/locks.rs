@@ -8,7 +8,7 @@ use jobq_harness::postgres::Server;
 use jobq_queue::postgres::{PostgresOptions, PostgresStore};
 use jobq_queue::{
     AttemptWrite, Delivery, Dependency, DropSteps, Enqueued, Group, Id, LogCursor, NewJob, OnDuplicate, OpenMode,
-    Progress, StaleLease, Status, Store, StoreError, Timestamp, WaitReply,
+    Progress, StaleLease, Status, Store, StoreError, Timestamp, WaitReply, WriteContext,
 };
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::task::JoinSet;
@@ -87,9 +87,9 @@ pub(super) fn child_of(parent: &Id) -> NewJob {
 async fn retried_parent(queue: &Queue, child: NewJob) -> (Id, Id) {
     let parent = queue.add(job("parent")).await;
     let child = queue.add(NewJob { after: child_of(&parent).after, ..child }).await;
-    queue.store.cancel(&parent).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &parent).await.unwrap();
     queue.claim(1).await;
-    queue.store.retry(&parent, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &parent, policies(), DropSteps::None).await.unwrap();
     (parent, child)
 }
 
@@ -106,7 +106,9 @@ async fn an_uncommitted_key_delays_only_the_calls_that_want_it() {
     let insert = "BEGIN; INSERT INTO jobs (id, type, unique_key) VALUES ('theirs', 'work', 'k')";
     application.batch_execute(insert).await.unwrap();
     // Calls that must wait for a lock move to the store's side lane. Make more of them than that has connections.
-    let enqueue = |store: Arc<dyn Store>| tokio::spawn(async move { store.enqueue(vec![keyed("k")]).await });
+    let enqueue = |store: Arc<dyn Store>| {
+        tokio::spawn(async move { store.enqueue(WriteContext::local(), vec![keyed("k")]).await })
+    };
     let waiting: Vec<_> = (0..8).map(|_| enqueue(queue.store.clone())).collect();
     until_it_blocks(&application).await;
     run_another_job(&queue).await;
@@ -128,7 +130,7 @@ async fn a_locked_job_delays_no_heartbeat_and_catches_up() {
     lock(&application, locked).await;
     let leases = jobs.each_ref().map(|job| job.lease.clone());
     let progress = leases.clone().map(|lease| Progress { lease, lines: vec![line("hello")], progress: None });
-    queue.store.save_progress(progress.into()).await.unwrap();
+    queue.store.save_progress(WriteContext::local(), progress.into()).await.unwrap();
     assert_eq!(queue.store.renew(leases.into()).await.unwrap(), []);
 
     let is_updated = async |id| {
@@ -182,7 +184,7 @@ async fn a_large_call_with_keys_does_not_delay_the_writer() {
     close_gate(&application, "jobs", "new.unique_key = '0'").await;
     let store = queue.store.clone();
     let jobs = (0..600).map(|key| keyed(&key.to_string())).collect();
-    let large = tokio::spawn(async move { store.enqueue(jobs).await });
+    let large = tokio::spawn(async move { store.enqueue(WriteContext::local(), jobs).await });
     until_at_gate(&application).await;
     run_another_job(&queue).await;
     assert!(!large.is_finished());
@@ -196,7 +198,7 @@ async fn a_large_call_without_keys_does_not_delay_the_writer() {
     close_gate(&application, "jobs", "new.type = 'bulk'").await;
     let store = queue.store.clone();
     let jobs = (0..201).map(|_| job("bulk")).collect();
-    let large = tokio::spawn(async move { store.enqueue(jobs).await });
+    let large = tokio::spawn(async move { store.enqueue(WriteContext::local(), jobs).await });
     until_at_gate(&application).await;
     run_another_job(&queue).await;
     assert!(!large.is_finished());
@@ -211,7 +213,7 @@ async fn daemons_that_replace_the_same_keys_all_succeed() {
         let store = stores[call % 3].clone();
         let key = ["a", "b"][call % 2];
         let job = NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, ..keyed(key) };
-        tokio::spawn(async move { store.enqueue(vec![job]).await })
+        tokio::spawn(async move { store.enqueue(WriteContext::local(), vec![job]).await })
     };
     for call in (0..150).map(replace).collect::<Vec<_>>() {
         call.await.unwrap().unwrap();
@@ -251,7 +253,7 @@ async fn a_server_process_that_stops_answering_is_replaced() {
         }
     };
     signal(Signal::STOP);
-    let added = queue.store.enqueue(vec![job("work")]).await;
+    let added = queue.store.enqueue(WriteContext::local(), vec![job("work")]).await;
     signal(Signal::CONT);
     assert!(matches!(added.as_deref(), Ok([Enqueued::Added(_)])), "{added:?}");
 }
@@ -282,7 +284,7 @@ async fn a_holder_that_completes_during_an_enqueue_keeps_its_key() {
         CREATE TRIGGER add_holder BEFORE INSERT ON jobs FOR EACH ROW WHEN (new.id <> 'holder')
         EXECUTE FUNCTION add_holder()";
     application.batch_execute(add_holder).await.unwrap();
-    let enqueued = queue.store.enqueue(vec![keyed("k")]).await.unwrap();
+    let enqueued = queue.store.enqueue(WriteContext::local(), vec![keyed("k")]).await.unwrap();
     assert_eq!(enqueued, [Enqueued::Duplicate(Id::parse("holder").unwrap())]);
     assert_eq!(queue.all().await.len(), 1);
 }
@@ -295,9 +297,9 @@ async fn a_child_whose_parent_ends_during_its_retry_is_not_left_blocked() {
     let (parent, child) = retried_parent(&queue, job("work")).await;
     close_gate(&application, "jobs__changes", "new.action = 'retried'").await;
     let id = child.clone();
-    let retry = tokio::spawn(async move { other.retry(&id, policies(), DropSteps::None).await });
+    let retry = tokio::spawn(async move { other.retry(WriteContext::local(), &id, policies(), DropSteps::None).await });
     until_at_gate(&application).await;
-    queue.store.cancel(&parent).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &parent).await.unwrap();
     queue.claim(1).await;
     open_gate(&application).await;
     retry.await.unwrap().unwrap();
@@ -358,7 +360,7 @@ async fn many_locked_parents_do_not_use_up_a_claim() {
 async fn only_a_few_blocked_calls_keep_waiting() {
     let (queue, application) = with_application().await;
     application.batch_execute("BEGIN; INSERT INTO jobs (type, unique_key) VALUES ('work', 'k')").await.unwrap();
-    let enqueue = |store: Arc<dyn Store>| async move { store.enqueue(vec![keyed("k")]).await };
+    let enqueue = |store: Arc<dyn Store>| async move { store.enqueue(WriteContext::local(), vec![keyed("k")]).await };
     let mut calls: JoinSet<_> = (0..50).map(|_| enqueue(queue.store.clone())).collect();
     while calls.len() > 32 {
         assert!(matches!(calls.join_next().await.unwrap().unwrap(), Err(StoreError::Busy)));
@@ -378,7 +380,7 @@ async fn a_burst_of_calls_outlasts_a_brief_lock() {
         END $$;
         CREATE TRIGGER block BEFORE INSERT ON jobs FOR EACH ROW EXECUTE FUNCTION block()";
     application.batch_execute(block_briefly).await.unwrap();
-    let enqueue = |store: Arc<dyn Store>| async move { store.enqueue(vec![job("work")]).await };
+    let enqueue = |store: Arc<dyn Store>| async move { store.enqueue(WriteContext::local(), vec![job("work")]).await };
     let calls: JoinSet<_> = (0..50).map(|_| enqueue(queue.store.clone())).collect();
     for result in calls.join_all().await {
         result.unwrap();
@@ -403,7 +405,9 @@ async fn a_signal_that_commits_while_the_attempt_ends_wakes_the_job() {
     let job = queue.running().await;
     let WaitReply::Suspend(delay) = wait(&queue, &job, None).await else { panic!() };
     begin_signal(&application, &job.id).await;
-    tokio::join!(queue.store.snooze(receipt(&job), delay), commit_once_it_blocks(&application)).0.unwrap();
+    tokio::join!(queue.store.snooze(WriteContext::local(), receipt(&job), delay), commit_once_it_blocks(&application))
+        .0
+        .unwrap();
     assert_eq!(queue.claim(1).await.len(), 1);
 }
 

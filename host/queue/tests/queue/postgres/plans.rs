@@ -9,7 +9,7 @@ use jobq_queue::postgres::{PostgresStore, PostgresUrl};
 use jobq_queue::prelude::*;
 use jobq_queue::{
     ChangeCursor, Claimed, DropSteps, Due, Edit, Filter, Id, LogCursor, NewJob, NewSchedule, Next, OnDuplicate,
-    OpenMode, Order, PauseScope, Recipient, Retention, Signal, Status, WaitCondition,
+    OpenMode, Order, PauseScope, Recipient, Retention, Signal, Status, WaitCondition, WriteContext,
 };
 
 use super::external::connect;
@@ -91,30 +91,30 @@ fn may_read_index(text: &str) -> bool {
 pub(super) async fn run_every_operation(store: &PostgresStore) {
     store.claim(claim("work", 99)).await.unwrap();
     let jobs = (0..8).map(|_| job("work")).chain([keyed("k")]).collect();
-    let added = store.enqueue(jobs).await.unwrap();
-    store.enqueue(vec![keyed("k"), NewJob { due: Due::In(HOUR), ..job("work") }]).await.unwrap();
+    let added = store.enqueue(WriteContext::local(), jobs).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![keyed("k"), NewJob { due: Due::In(HOUR), ..job("work") }]).await.unwrap();
     let claimed = store.claim(claim("work", 7)).await.unwrap().jobs;
     store.renew(claimed.iter().map(|job| job.lease.clone()).collect()).await.unwrap();
     store.complete(receipt(&claimed[0]), "done".into(), vec![]).await.unwrap();
     store.complete(receipt(&claimed[1]), "done".into(), vec![job("work")]).await.unwrap();
-    store.fail(receipt(&claimed[2]), failure(Next::Retry(Duration::ZERO))).await.unwrap();
-    store.fail(receipt(&claimed[3]), failure(Next::Dead)).await.unwrap();
+    store.fail(WriteContext::local(), receipt(&claimed[2]), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    store.fail(WriteContext::local(), receipt(&claimed[3]), failure(Next::Dead)).await.unwrap();
     wait_for_a_child_and_a_signal(store, &claimed[4]).await;
-    store.snooze(receipt(&claimed[4]), DAY).await.unwrap();
+    store.snooze(WriteContext::local(), receipt(&claimed[4]), DAY).await.unwrap();
     store.requeue(receipt(&claimed[5])).await.unwrap();
     store.unclaim(vec![claimed[6].lease.clone()]).await.unwrap();
-    store.retry(&claimed[3].id, policies(), DropSteps::All).await.unwrap();
-    store.edit(&claimed[3].id, Edit { priority: Some(5), ..Edit::default() }).await.unwrap();
+    store.retry(WriteContext::local(), &claimed[3].id, policies(), DropSteps::All).await.unwrap();
+    store.edit(WriteContext::local(), &claimed[3].id, Edit { priority: Some(5), ..Edit::default() }).await.unwrap();
     store.waits(&claimed[4].id).await.unwrap();
-    store.cancel(&claimed[4].id).await.unwrap();
+    store.cancel(WriteContext::local(), &claimed[4].id).await.unwrap();
     replace_holders_in_every_state(store).await;
     deploy_and_schedule_a_type(store).await;
     store.rescue(EXPIRED, 9).await.unwrap();
     store.expire([(job_type("late"), HOUR)].into(), 9).await.unwrap();
     store.prune(Retention { completed: Some(HOUR), ..Retention::default() }.into(), 9).await.unwrap();
-    store.pause(PauseScope::Type(job_type("work")), None, None).await.unwrap();
+    store.pause(WriteContext::local(), PauseScope::Type(job_type("work")), None, None).await.unwrap();
     store.types().await.unwrap();
-    store.resume(PauseScope::Type(job_type("work"))).await.unwrap();
+    store.resume(WriteContext::local(), PauseScope::Type(job_type("work"))).await.unwrap();
     store.wait_for_change(ChangeCursor::default(), HOUR, HOUR).await.unwrap();
 
     let id = added[0].id();
@@ -148,14 +148,14 @@ async fn deploy_and_schedule_a_type(store: &PostgresStore) {
     new.quota = quota("acme.*", 9);
     let digest = new.spec.digest;
     let deployed = new.job_type.clone();
-    store.deploy(new).await.unwrap();
+    store.deploy(WriteContext::local(), new).await.unwrap();
     store.deployments(deployed.clone()).await.unwrap();
     store.deployed_types(pattern("acme.*")).await.unwrap();
     store.deployed_code(deployed.clone(), digest).await.unwrap();
-    assert!(store.undeploy(deployed, digest).await.unwrap());
+    assert!(store.undeploy(WriteContext::local(), deployed, digest).await.unwrap());
 
     let schedule = NewSchedule { quota: Some(quota("acme.*", 9)), ..new_schedule("acme.nightly", "acme.mail") };
-    store.put_schedule(schedule).await.unwrap().unwrap();
+    store.put_schedule(WriteContext::local(), schedule).await.unwrap().unwrap();
     store.delete_schedule("acme.nightly", None).await.unwrap().unwrap();
 }
 
@@ -164,24 +164,27 @@ async fn replace_holders_in_every_state(store: &PostgresStore) {
     let keys = [(); 3].map(|()| Id::generate());
     let with_key = |key: &Id| NewJob { job_type: job_type("debounced"), ..keyed(key.as_str()) };
     let holders = keys.iter().map(|key| NewJob { enqueued_by: Some(parent.id.clone()), ..with_key(key) });
-    store.enqueue(holders.chain([parent.clone()]).collect()).await.unwrap();
+    store.enqueue(WriteContext::local(), holders.chain([parent.clone()]).collect()).await.unwrap();
     let claimed = store.claim(claim("debounced", 2)).await.unwrap().jobs;
-    store.fail(receipt(&claimed[0]), failure(Next::Retry(DAY))).await.unwrap();
+    store.fail(WriteContext::local(), receipt(&claimed[0]), failure(Next::Retry(DAY))).await.unwrap();
 
     let on_duplicate = OnDuplicate::Replace { max_wait: None };
     let replacing = |key| NewJob { on_duplicate, after: child_of(&parent.id).after, ..with_key(key) };
-    store.enqueue(keys.iter().map(replacing).collect()).await.unwrap();
+    store.enqueue(WriteContext::local(), keys.iter().map(replacing).collect()).await.unwrap();
     store.claim(claim("debounced", 9)).await.unwrap();
 }
 
 async fn wait_for_a_child_and_a_signal(store: &PostgresStore, parent: &Claimed) {
     let child = NewJob { enqueued_by: Some(parent.id.clone()), ..job("child") };
     let jobs = ("children", WaitCondition::Jobs(vec![child.id.clone()]));
-    store.enqueue(vec![child]).await.unwrap();
-    store.signal(Recipient::Id(parent.id.clone()), Signal::new("go".into(), "1".into()).unwrap()).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![child]).await.unwrap();
+    store
+        .signal(WriteContext::local(), Recipient::Id(parent.id.clone()), Signal::new("go".into(), "1".into()).unwrap())
+        .await
+        .unwrap();
     let signal = |name| (name, WaitCondition::Signal { timeout: None });
     for waits in [vec![signal("go")], vec![jobs.clone(), signal("stop")], vec![jobs]] {
-        store.wait(crate::store::signals::first_of(parent, waits)).await.unwrap();
+        store.wait(WriteContext::local(), crate::store::signals::first_of(parent, waits)).await.unwrap();
     }
 }
 

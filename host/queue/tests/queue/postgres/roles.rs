@@ -3,7 +3,7 @@
 use jobq_harness::repository;
 use jobq_queue::postgres::{PostgresOptions, PostgresStore, PostgresUrl, missing_privileges, schema};
 use jobq_queue::prelude::*;
-use jobq_queue::{Filter, OpenMode};
+use jobq_queue::{Filter, OpenMode, WriteContext};
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 
@@ -123,7 +123,7 @@ async fn a_reader_sees_everything_and_changes_nothing() {
     store.history(&jobs[0].id).await.unwrap();
     store.overview().await.unwrap();
     store.storage().await.unwrap();
-    assert!(store.enqueue(vec![job("work")]).await.is_err());
+    assert!(store.enqueue(WriteContext::local(), vec![job("work")]).await.is_err());
     assert_eq!(reader.columns(INSERT).await, [""; 0]);
     reader.assert_cannot_change_rows().await;
     reader.assert_cannot_change_the_schema().await;
@@ -182,7 +182,7 @@ async fn checking_a_lost_commit_through_a_pooler_calls_no_planted_function() {
     let options = PostgresOptions { url: url.unwrap(), ..daemon.options.clone() };
     let store = PostgresStore::open(options, OpenMode::Create).unwrap();
     proxy.cut_next(Cut::Reply);
-    store.enqueue(vec![job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     assert!(proxy.has_cut());
 }
 

@@ -1,6 +1,6 @@
 //! An operation on many jobs doesn't hold up the writer for a round trip per job.
 
-use jobq_queue::{Cascade, Dependency, Group, Id, JobRef, NewJob, OnDuplicate, Status};
+use jobq_queue::{Cascade, Dependency, Group, Id, JobRef, NewJob, OnDuplicate, Status, WriteContext};
 use tokio_postgres::Client;
 
 use super::locks::{child_of, close_gate, open, open_gate, run_another_job, until_at_gate, with_application};
@@ -76,7 +76,9 @@ async fn an_enqueue_takes_as_many_statements_for_a_thousand_jobs_as_for_a_few() 
     for count in [2, 125] {
         let counted = Counted::open().await;
         let jobs = every_kind(&counted, count).await;
-        statements.push(counted.count(async { counted.queue.store.enqueue(jobs).await.unwrap() }).await);
+        statements.push(
+            counted.count(async { counted.queue.store.enqueue(WriteContext::local(), jobs).await.unwrap() }).await,
+        );
     }
     assert!(statements[0] > 0 && statements[1] <= statements[0] + UPKEEP, "{statements:?}");
 }
@@ -101,7 +103,7 @@ async fn a_claim_checks_a_thousand_unfinished_parents_together() {
     for link in 0..1000 {
         chain.push(child_of(&chain[link].id));
     }
-    counted.queue.store.enqueue(chain).await.unwrap();
+    counted.queue.store.enqueue(WriteContext::local(), chain).await.unwrap();
     let statements = counted.count(async { assert_eq!(counted.queue.claim(9).await.len(), 1) }).await;
     assert!(statements <= 15 + UPKEEP, "{statements}");
 }
@@ -125,10 +127,14 @@ async fn a_claim_releases_the_children_of_a_limited_number_of_parents() {
 #[test]
 async fn a_bulk_change_does_not_delay_the_writer() {
     let (queue, application) = with_application().await;
-    queue.store.enqueue((0..20).map(|_| job("work")).collect()).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), (0..20).map(|_| job("work")).collect()).await.unwrap();
     close_gate(&application, "jobs__changes", "true").await;
-    let cancel =
-        queue.store.cancel_many((1..=20).map(JobRef::from_seq).collect(), vec![Status::Pending], Cascade::Awaited);
+    let cancel = queue.store.cancel_many(
+        WriteContext::local(),
+        (1..=20).map(JobRef::from_seq).collect(),
+        vec![Status::Pending],
+        Cascade::Awaited,
+    );
     let meanwhile = async {
         until_at_gate(&application).await;
         run_another_job(&queue).await;

@@ -1,7 +1,7 @@
 //! Sequences that a data migration has left behind their tables.
 
 use jobq_queue::postgres::{PostgresOptions, PostgresStore};
-use jobq_queue::{JobRef, OpenMode};
+use jobq_queue::{JobRef, OpenMode, WriteContext};
 use tokio_postgres::Client;
 
 use super::locks::{child_of, open, with_application};
@@ -19,7 +19,7 @@ async fn reset_sequences(application: &Client) {
 async fn use_every_sequence(queue: &Queue, application: &Client) {
     let parent = queue.add(job("work")).await;
     queue.add(child_of(&parent)).await;
-    queue.store.cancel(&parent).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &parent).await.unwrap();
     application.batch_execute("INSERT INTO jobs__hooks (name, told) VALUES ('alert', 7)").await.unwrap();
 }
 
@@ -49,7 +49,7 @@ async fn an_enqueue_advances_a_sequence_that_fell_behind_while_the_queue_was_ope
 
     reset_sequences(&application).await;
     let large = (0..501).map(|key| keyed(&key.to_string())).collect();
-    queue.store.enqueue(large).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), large).await.unwrap();
 }
 
 #[test]

@@ -8,6 +8,7 @@ use std::time::Duration;
 use jobq_queue::postgres::{PostgresOptions, PostgresStore};
 use jobq_queue::{
     ChangeCursor, Claim, Claimed, Enqueued, Id, OpenMode, Outcome, Status, Store, Tick, Ticked, TypeLimits, WorkerName,
+    WriteContext,
 };
 
 use super::external::connect;
@@ -34,7 +35,7 @@ fn claim_by(worker: usize, slots: usize) -> Claim {
 #[test]
 async fn twenty_daemons_may_start_at_once_on_an_empty_database() {
     let stores = open(&options(), 20);
-    let added = stores[0].enqueue(vec![job("work")]).await.unwrap().remove(0);
+    let added = stores[0].enqueue(WriteContext::local(), vec![job("work")]).await.unwrap().remove(0);
     for store in stores {
         assert!(store.find(added.id()).await.unwrap().is_some());
         store.close().await;
@@ -46,7 +47,7 @@ async fn each_job_runs_once_whoever_claims_it() {
     let stores = open(&options(), 4);
     let jobs: Vec<_> = (0..300).map(|_| job("work")).collect();
     let ids: BTreeSet<Id> = jobs.iter().map(|job| job.id.clone()).collect();
-    stores[0].enqueue(jobs).await.unwrap();
+    stores[0].enqueue(WriteContext::local(), jobs).await.unwrap();
     let work = |(number, store): (usize, Arc<dyn Store>)| {
         tokio::spawn(async move {
             let mut done = Vec::new();
@@ -77,8 +78,8 @@ async fn each_job_runs_once_whoever_claims_it() {
 async fn a_limit_holds_for_all_daemons_together() {
     let stores = open(&options(), 4);
     let limits = TypeLimits { total: max_running(3), ..TypeLimits::default() };
-    stores[0].set_limits(vec![(job_type("work"), limits)]).await.unwrap();
-    stores[0].enqueue((0..100).map(|_| job("work")).collect()).await.unwrap();
+    stores[0].set_limits(WriteContext::local(), vec![(job_type("work"), limits)]).await.unwrap();
+    stores[0].enqueue(WriteContext::local(), (0..100).map(|_| job("work")).collect()).await.unwrap();
     let work = |(number, store): (usize, Arc<dyn Store>)| {
         tokio::spawn(async move {
             while store.counts().await.unwrap().contains_key(&Status::Pending) {
@@ -100,7 +101,7 @@ async fn one_job_holds_a_key_whoever_adds_it() {
     let stores = open(&options(), 4);
     for _ in 0..10 {
         let add = |store: Arc<dyn Store>| {
-            tokio::spawn(async move { store.enqueue(vec![keyed("k")]).await.unwrap().remove(0) })
+            tokio::spawn(async move { store.enqueue(WriteContext::local(), vec![keyed("k")]).await.unwrap().remove(0) })
         };
         let mut results = Vec::new();
         for added in stores.iter().cloned().map(add).collect::<Vec<_>>() {
@@ -110,7 +111,7 @@ async fn one_job_holds_a_key_whoever_adds_it() {
             results.iter().filter(|result| matches!(result, Enqueued::Added(_))).map(Enqueued::id).collect();
         assert_eq!(added.len(), 1, "{results:?}");
         assert!(results.iter().all(|result| result.id() == added[0]), "{results:?}");
-        stores[0].cancel(added[0]).await.unwrap();
+        stores[0].cancel(WriteContext::local(), added[0]).await.unwrap();
     }
 }
 
@@ -137,7 +138,7 @@ async fn a_daemon_hears_of_the_jobs_that_another_one_adds() {
     const NEVER: Duration = Duration::from_secs(3600);
     let stores = open(&options(), 2);
     let seen = stores[1].wait_for_change(ChangeCursor::default(), NEVER, NEVER).await.unwrap();
-    stores[0].enqueue(vec![job("work")]).await.unwrap();
+    stores[0].enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     stores[1].wait_for_change(seen, NEVER, NEVER).await.unwrap();
 }
 
@@ -146,9 +147,9 @@ async fn a_store_that_closes_sends_its_pending_notification() {
     const NEVER: Duration = Duration::from_secs(3600);
     let stores = open(&options(), 2);
     let mut seen = stores[1].wait_for_change(ChangeCursor::default(), NEVER, NEVER).await.unwrap();
-    stores[0].enqueue(vec![job("work")]).await.unwrap();
+    stores[0].enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     seen = stores[1].wait_for_change(seen, NEVER, NEVER).await.unwrap();
-    stores[0].enqueue(vec![job("work")]).await.unwrap();
+    stores[0].enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     stores[0].close().await;
     let change = tokio::time::timeout(Duration::from_secs(20), stores[1].wait_for_change(seen, NEVER, NEVER));
     change.await.expect("no change was reported").unwrap();
@@ -179,7 +180,7 @@ async fn changes_are_reported_until_an_application_has_committed_its_insert() {
 #[test]
 async fn a_lease_of_another_daemon_is_stale_once_it_was_rescued() {
     let stores = open(&options(), 2);
-    stores[0].enqueue(vec![job("work")]).await.unwrap();
+    stores[0].enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     let claim = Claim { lease: VOID_LEASE, ..claim_by(0, 1) };
     let lost: Claimed = stores[0].claim(claim).await.unwrap().jobs.remove(0);
     let rescued = stores[1].rescue(EXPIRED, 9).await.unwrap();

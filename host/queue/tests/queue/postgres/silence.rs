@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jobq_harness::TIMEOUT;
 use jobq_queue::postgres::{OpenError, PostgresOptions, PostgresStore};
-use jobq_queue::{Enqueued, OpenMode, Status};
+use jobq_queue::{Enqueued, OpenMode, Status, WriteContext};
 use tokio::time::timeout;
 use tokio_postgres::Client;
 
@@ -50,7 +50,7 @@ async fn the_writer_the_readers_and_the_side_lane_replace_silent_connections() {
         let use_every_connection = async |round: usize| {
             assert_eq!(queue.store.renew(vec![running.lease.clone()]).await.unwrap(), []);
             let large = (0..501).map(|key| keyed(&format!("{round}-{key}"))).collect();
-            queue.store.enqueue(large).await.unwrap();
+            queue.store.enqueue(WriteContext::local(), large).await.unwrap();
             for _ in 0..4 {
                 assert_eq!(queue.store.counts().await.unwrap()[&Status::Pending], 501 * round as u64);
             }
@@ -78,7 +78,7 @@ async fn a_commit_that_vanishes_is_repeated_once() {
     let proxy = Proxy::start(url());
     let (queue, _) = open(options(&proxy.url())).await;
     proxy.cut_next(Cut::Silence);
-    let added = timeout(TIMEOUT, queue.store.enqueue(vec![keyed("k")])).await.unwrap();
+    let added = timeout(TIMEOUT, queue.store.enqueue(WriteContext::local(), vec![keyed("k")])).await.unwrap();
     assert!(proxy.has_cut());
     assert!(matches!(added.as_deref(), Ok([Enqueued::Added(_)])), "{added:?}");
     assert_eq!(queue.all().await.len(), 1);

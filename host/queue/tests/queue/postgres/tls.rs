@@ -3,9 +3,9 @@
 use std::fs;
 
 use jobq_harness::postgres::Server;
-use jobq_queue::OpenMode;
 use jobq_queue::postgres::{OpenError, PostgresStore};
 use jobq_queue::prelude::*;
+use jobq_queue::{OpenMode, WriteContext};
 use rcgen::{CertifiedKey, generate_simple_self_signed};
 
 use super::options_at;
@@ -35,7 +35,7 @@ async fn the_certificate_of_the_server_is_checked_where_the_url_asks_for_it() {
         PostgresStore::open(options_at(&url), OpenMode::Create)
     };
     let trusted = open("localhost", &format!("verify-full&sslrootcert={own_file}")).unwrap();
-    trusted.enqueue(vec![job("work")]).await.unwrap();
+    trusted.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     open("127.0.0.1", "require").unwrap();
     open("127.0.0.1", &format!("verify-ca&sslrootcert={own_file}")).unwrap();
     for (host, mode) in [

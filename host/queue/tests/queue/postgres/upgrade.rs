@@ -5,7 +5,7 @@ use std::fs;
 use jobq_harness::{postgres, repository};
 use jobq_queue::postgres::{OpenError, PostgresOptions, PostgresStore, schema};
 use jobq_queue::prelude::*;
-use jobq_queue::{OpenMode, Store};
+use jobq_queue::{OpenMode, Store, WriteContext};
 use tokio_postgres::Client;
 
 use super::external::connect;
@@ -150,7 +150,7 @@ async fn the_application_keeps_its_rows_triggers_and_indexes() {
         DELETE FROM jobs WHERE seq = 12";
     admin.batch_execute(application).await.unwrap();
 
-    open(&options).unwrap().enqueue(vec![job("work")]).await.unwrap();
+    open(&options).unwrap().enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     assert_eq!(number(&admin, "SELECT job FROM audit").await, 13, "the trigger fires, and no `seq` is reused");
     assert_eq!(number(&admin, "SELECT count(*) FROM invoices").await, 1);
     admin.batch_execute("DROP INDEX by_creation; DELETE FROM jobs WHERE seq = 2").await.unwrap();

@@ -7,7 +7,7 @@ use std::fs;
 use std::sync::Arc;
 
 use jobq_queue::postgres::PostgresOptions;
-use jobq_queue::{Claim, Claimed, NewJob, Rescued, Status, Store, WorkerName};
+use jobq_queue::{Claim, Claimed, NewJob, Rescued, Status, Store, WorkerName, WriteContext};
 
 use super::{options, sharing};
 use crate::store::{EXPIRED, claim, job};
@@ -16,7 +16,10 @@ use crate::store::{EXPIRED, claim, job};
 async fn working(store: &dyn Store, name: &str, jobs: usize) -> Vec<Claimed> {
     let worker = WorkerName::new(name);
     store.register(&worker).await.unwrap();
-    store.enqueue((0..jobs).map(|_| NewJob { max_attempts: Some(2), ..job("work") }).collect()).await.unwrap();
+    store
+        .enqueue(WriteContext::local(), (0..jobs).map(|_| NewJob { max_attempts: Some(2), ..job("work") }).collect())
+        .await
+        .unwrap();
     let claimed = store.claim(Claim { worker, ..claim("work", jobs.max(1)) }).await.unwrap().jobs;
     assert_eq!(claimed.len(), jobs);
     claimed

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use jobq_queue::Activity;
 use jobq_queue::prelude::*;
+use jobq_queue::{Activity, WriteContext};
 
 use super::File;
 use crate::store::{HOUR, Queue, claim, job, receipt};
@@ -28,7 +28,7 @@ async fn jobs_that_other_programs_insert_count_when_they_were_created() {
 async fn every_committed_attempt_counts_although_the_process_was_killed() {
     let file = File::new();
     let store = file.store();
-    store.enqueue(vec![job("work"), job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work"), job("work")]).await.unwrap();
     for claimed in store.claim(claim("work", 2)).await.unwrap().jobs {
         store.complete(receipt(&claimed), String::new(), vec![]).await.unwrap();
     }
@@ -49,7 +49,7 @@ async fn types_beyond_the_first_count_together() {
     let extra = 3;
     for number in 0..Activity::MAX_TYPES + extra {
         let name = format!("type-{number}");
-        queue.store.enqueue(vec![job(&name)]).await.unwrap();
+        queue.store.enqueue(WriteContext::local(), vec![job(&name)]).await.unwrap();
         let claimed = queue.store.claim(claim(&name, 1)).await.unwrap().jobs.remove(0);
         queue.store.complete(receipt(&claimed), String::new(), vec![]).await.unwrap();
     }
@@ -64,7 +64,7 @@ async fn two_stores_count_each_attempt_once() {
     for store in [file.store(), file.store()] {
         tasks.push(tokio::spawn(async move {
             for _ in 0..50 {
-                store.enqueue(vec![job("work")]).await.unwrap();
+                store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
                 for claimed in store.claim(claim("work", 1)).await.unwrap().jobs {
                     store.complete(receipt(&claimed), String::new(), vec![]).await.unwrap();
                 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jobq_queue::prelude::*;
-use jobq_queue::{Digest, NewTenant, Pruned, Retention, Store, TenantName, TenantUpdate};
+use jobq_queue::{Digest, NewTenant, Pruned, Retention, Store, TenantName, TenantUpdate, WriteContext};
 
 use super::File;
 use crate::store::{claim, job, line, receipt};
@@ -14,7 +14,7 @@ const ALL: Retention =
 /// A queue with `count` completed jobs, each with a log line.
 async fn completed(file: &File, count: usize) -> std::sync::Arc<jobq_queue::sqlite::SqliteStore> {
     let store = file.store();
-    store.enqueue((0..count).map(|_| job("work")).collect()).await.unwrap();
+    store.enqueue(WriteContext::local(), (0..count).map(|_| job("work")).collect()).await.unwrap();
     for claimed in store.claim(claim("work", count)).await.unwrap().jobs {
         store.complete(receipt(&claimed), String::new(), vec![]).await.unwrap();
     }
@@ -62,7 +62,7 @@ async fn jobs_referenced_by_a_foreign_key_are_kept_and_the_others_deleted() {
             let obstacle = pruned.obstacles.into_iter().next().unwrap();
             assert!(obstacle.contains("`my orders`") && obstacle.contains("ON DELETE SET NULL"), "{obstacle}");
         }
-        store.enqueue(vec![job("work")]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
         file.external().execute_batch("DELETE FROM \"my orders\"").unwrap();
         assert_eq!(prune_all(&*store).await, Pruned { deleted: 4, ..Pruned::default() }, "{column}");
         store.close().await;
@@ -115,11 +115,11 @@ async fn rows_of_a_replaced_job_are_deleted_later() {
     let file = File::new();
     let store = completed(&file, 3).await;
     let running = {
-        store.enqueue(vec![job("work")]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
         store.claim(claim("work", 1)).await.unwrap().jobs.remove(0)
     };
     let update = jobq_queue::Progress { lease: running.lease.clone(), lines: vec![line("so far")], progress: None };
-    store.save_progress(vec![update]).await.unwrap();
+    store.save_progress(WriteContext::local(), vec![update]).await.unwrap();
     let replace = "INSERT OR REPLACE INTO jobs (id, type) SELECT id, 'again' FROM jobs WHERE seq IN (1, 4)";
     file.external().execute(replace, []).unwrap();
     assert_eq!((count(&file, "jobs__attempts"), count(&file, "jobs__logs")), (3, 4));
@@ -168,7 +168,7 @@ async fn the_text_of_deleted_jobs_is_gone_from_the_files_and_the_database_shrink
     let payload = format!("\"{MARKER} {} {MARKER}\"", "x".repeat(20_000));
     let payload = jobq_queue::Payload::parse(payload, 1 << 20).unwrap();
     let jobs = (0..ROWS).map(|_| jobq_queue::NewJob { payload: payload.clone(), ..job("work") });
-    store.enqueue(jobs.collect()).await.unwrap();
+    store.enqueue(WriteContext::local(), jobs.collect()).await.unwrap();
     let mut jobs = store.claim(claim("work", ROWS)).await.unwrap().jobs;
     let kept = jobs.pop().unwrap();
     for claimed in &jobs {
@@ -194,11 +194,12 @@ async fn the_text_of_jobs_deleted_manually_is_gone_from_the_files() {
     let store = file.store();
     let payload = jobq_queue::Payload::parse(format!("\"{MARKER}\""), 1 << 20).unwrap();
     let jobs = (0..20).map(|_| jobq_queue::NewJob { payload: payload.clone(), ..job("work") });
-    store.enqueue(jobs.collect()).await.unwrap();
+    store.enqueue(WriteContext::local(), jobs.collect()).await.unwrap();
     assert!(hits(&file, MARKER) >= 20);
     let filter = jobq_queue::Filter { states: vec![jobq_queue::Status::Pending], ..jobq_queue::Filter::default() };
     let selected = store.select(filter).await.unwrap();
-    let deleted = store.delete_many(selected.jobs, vec![jobq_queue::Status::Pending]).await.unwrap();
+    let deleted =
+        store.delete_many(WriteContext::local(), selected.jobs, vec![jobq_queue::Status::Pending]).await.unwrap();
     let log = || std::fs::metadata(file.path().with_extension("db-wal")).unwrap().len();
     assert!(log() > 0, "a deletion doesn't wait for readers of the log");
     store.erase_deleted().await;
@@ -215,7 +216,7 @@ async fn an_erasure_that_another_caller_finishes_still_empties_the_log() {
     let token = Digest::of(b"token");
     let tenant = NewTenant { name: name.clone(), plan: "free".to_owned(), token, is_suspended: false };
     store.create_tenant(tenant).await.unwrap();
-    store.enqueue((0..250).map(|_| job("acme.a")).collect()).await.unwrap();
+    store.enqueue(WriteContext::local(), (0..250).map(|_| job("acme.a")).collect()).await.unwrap();
     store.update_tenant(name.clone(), TenantUpdate { begins_erasure: true, ..TenantUpdate::default() }).await.unwrap();
     // The trigger removes the tenant after the first batch of jobs, as the other caller's last transaction would.
     let trigger = "CREATE TRIGGER finish AFTER DELETE ON jobs BEGIN DELETE FROM jobs__tenants; END";

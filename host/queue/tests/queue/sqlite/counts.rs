@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::SqliteStore;
-use jobq_queue::{Retention, Status};
+use jobq_queue::{Retention, Status, WriteContext};
 use rusqlite::Connection;
 
 use super::File;
@@ -47,7 +47,7 @@ async fn completed_jobs_are_counted_whoever_inserts_and_deletes_them() {
     run_upkeep(&store).await;
     assert_eq!(completed(&store).await, 30_200);
 
-    store.enqueue(vec![job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     let claimed = store.claim(claim("work", 1)).await.unwrap().jobs.remove(0);
     store.complete(receipt(&claimed), String::new(), vec![]).await.unwrap();
     assert_eq!(completed(&store).await, 30_201);

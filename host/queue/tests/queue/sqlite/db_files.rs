@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
-use jobq_queue::{ChangeCursor, Id, StoreError};
+use jobq_queue::{ChangeCursor, Id, StoreError, WriteContext};
 use tokio::time::timeout;
 
 use super::File;
@@ -17,7 +17,7 @@ const NEVER: Duration = Duration::from_secs(3600);
 
 /// Checks that the store no longer acknowledges writes, and that its calls fail with an error about `file`.
 async fn is_over(store: &SqliteStore, file: &Path) {
-    let refused = store.enqueue(vec![job("work")]).await;
+    let refused = store.enqueue(WriteContext::local(), vec![job("work")]).await;
     let name = file.display().to_string();
     assert!(matches!(&refused, Err(StoreError::Gone(gone)) if *gone == name), "{name}: {refused:?}");
     assert!(matches!(store.health().await, Err(StoreError::Gone(_))), "{name}");
@@ -37,7 +37,7 @@ async fn nothing_is_acknowledged_after_a_file_is_lost() {
         ] {
             let file = File::new();
             let store = file.store();
-            store.enqueue(vec![job("work")]).await.unwrap();
+            store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
             let lost = file.path().with_extension(format!("db{suffix}"));
             lose(&lost);
             is_over(&store, &lost).await;
@@ -54,7 +54,7 @@ async fn the_files_of_a_linked_database_are_watched() {
         drop(SqliteStore::open(QueueOptions::new(&real), OpenMode::Create).unwrap());
         std::os::unix::fs::symlink("real.db", file.path()).unwrap();
         let store = file.store();
-        store.enqueue(vec![job("work")]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
         let lost = real.with_extension(format!("db{suffix}"));
         fs::remove_file(&lost).unwrap();
         is_over(&store, &lost).await;
@@ -97,7 +97,7 @@ async fn a_copy_over_the_file_is_noticed() {
     for (before, checkpoint) in [(1, "PASSIVE"), (1, "TRUNCATE"), (2000, "PASSIVE"), (2000, "TRUNCATE")] {
         let file = File::new();
         let store = file.store();
-        let enqueue = |count| store.enqueue((0..count).map(|_| job("work")).collect());
+        let enqueue = |count| store.enqueue(WriteContext::local(), (0..count).map(|_| job("work")).collect());
         enqueue(before).await.unwrap();
         let backup = file.path().with_extension("backup");
         file.external().execute("VACUUM INTO ?1", [backup.to_str().unwrap()]).unwrap();
@@ -146,9 +146,9 @@ async fn an_intact_older_copy_over_the_file_is_noticed() {
         file.external().execute_batch("PRAGMA wal_checkpoint(TRUNCATE)").unwrap();
         assert!(Command::new("cp").args([from, to]).status().unwrap().success());
     };
-    store.enqueue(vec![job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     copy(&file.path(), &backup);
-    store.enqueue(vec![job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     // The writer looks at the database at most every 10 ms, and the second call shows that it has done so.
     tokio::time::sleep(Duration::from_millis(20)).await;
     for _ in 0..2 {
@@ -185,7 +185,7 @@ async fn deleting_the_newest_jobs_is_not_taken_for_an_older_copy() {
     let file = File::new();
     let store = file.store();
     for change in ["DELETE FROM jobs", "DELETE FROM jobs; VACUUM"] {
-        store.enqueue(vec![job("work")]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
         tokio::time::sleep(Duration::from_millis(20)).await;
         store.claim(crate::store::claim("idle", 1)).await.unwrap();
         file.external().execute_batch(change).unwrap();
@@ -212,7 +212,7 @@ async fn a_dropped_table_is_a_fatal_error() {
     for table in ["jobs", "jobs__attempts"] {
         let file = File::new();
         let store = file.store();
-        store.enqueue(vec![job("work")]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
         let claimed = store.claim(crate::store::claim("work", 1)).await.unwrap().jobs.remove(0);
         file.external().execute_batch(&format!("DROP TABLE {table}")).unwrap();
         let error = store.complete(crate::store::receipt(&claimed), String::new(), vec![]).await.unwrap_err();
@@ -227,6 +227,6 @@ async fn a_table_that_a_trigger_of_the_application_lacks_is_not_fatal() {
     let store = file.store();
     let trigger = "CREATE TRIGGER audit AFTER INSERT ON jobs BEGIN INSERT INTO audit VALUES (new.id); END";
     file.external().execute_batch(trigger).unwrap();
-    let error = store.enqueue(vec![job("work")]).await.unwrap_err();
+    let error = store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap_err();
     assert!(!error.is_fatal(), "{error:?}");
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::SqliteStore;
-use jobq_queue::{Claims, DropSteps, Due, Filter, NewJob, Next, Status, Timestamp};
+use jobq_queue::{Claims, DropSteps, Due, Filter, NewJob, Next, Status, Timestamp, WriteContext};
 use rusqlite::Connection;
 
 use super::File;
@@ -36,18 +36,18 @@ async fn exactly_jobs_due_later_are_deferred() {
     let store = file.store();
     let external = file.external();
     let deferred = || count(&external, "deferred");
-    store.enqueue(vec![job("work"), due_in(Duration::ZERO)]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work"), due_in(Duration::ZERO)]).await.unwrap();
     let past = NewJob { due: Due::At(Timestamp::from_millis(0)), ..job("work") };
-    store.enqueue(vec![past, due_in(DAY), due_in(DAY)]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![past, due_in(DAY), due_in(DAY)]).await.unwrap();
     assert_eq!(deferred(), 2);
     let jobs = claimed(&store, 9).await.jobs;
     assert_eq!(jobs.len(), 3);
-    store.fail(receipt(&jobs[0]), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    store.fail(WriteContext::local(), receipt(&jobs[0]), failure(Next::Retry(Duration::ZERO))).await.unwrap();
     assert_eq!(deferred(), 2);
-    store.fail(receipt(&jobs[1]), failure(Next::Retry(DAY))).await.unwrap();
-    store.snooze(receipt(&jobs[2]), DAY).await.unwrap();
+    store.fail(WriteContext::local(), receipt(&jobs[1]), failure(Next::Retry(DAY))).await.unwrap();
+    store.snooze(WriteContext::local(), receipt(&jobs[2]), DAY).await.unwrap();
     assert_eq!(deferred(), 4);
-    store.retry(&jobs[1].id, policies(), DropSteps::None).await.unwrap();
+    store.retry(WriteContext::local(), &jobs[1].id, policies(), DropSteps::None).await.unwrap();
     assert_eq!(deferred(), 3);
     let jobs = claimed(&store, 9).await.jobs;
     assert_eq!(jobs.len(), 2);
@@ -62,10 +62,10 @@ async fn lists_counts_and_selections_include_deferred_jobs() {
     let store = file.store();
     let many = "INSERT INTO jobs (type, status, completed_at)
                 WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 10100) SELECT 'many', 'completed', i FROM n";
-    store.enqueue(vec![due_in(DAY), job("work"), due_in(DAY)]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![due_in(DAY), job("work"), due_in(DAY)]).await.unwrap();
     let failed = claimed(&store, 1).await.jobs.remove(0);
-    store.fail(receipt(&failed), failure(Next::Retry(DAY))).await.unwrap();
-    store.enqueue(vec![job("work")]).await.unwrap();
+    store.fail(WriteContext::local(), receipt(&failed), failure(Next::Retry(DAY))).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     file.external().execute(many, []).unwrap();
     for (status, expected) in [(Status::Pending, 3), (Status::Failed, 1)] {
         assert_eq!(store.counts().await.unwrap()[&status], expected);
@@ -85,7 +85,7 @@ async fn many_external_jobs_due_later_are_deferred_by_a_claim() {
     let store = file.store();
     let external = file.external();
     add_externally(&external, 2500);
-    store.enqueue(vec![NewJob { priority: -9, ..job("work") }]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![NewJob { priority: -9, ..job("work") }]).await.unwrap();
     let first = claimed(&store, 9).await;
     assert_eq!(first.jobs.len(), 1);
     assert!(next_due(&first).is_some_and(|due| due > HOUR / 2 && due <= HOUR), "{first:?}");

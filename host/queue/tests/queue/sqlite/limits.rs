@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jobq_queue::prelude::*;
-use jobq_queue::{Group, NewJob, TypeLimits};
+use jobq_queue::{Group, NewJob, TypeLimits, WriteContext};
 
 use super::File;
 use crate::store::limits::rate;
@@ -28,7 +28,7 @@ async fn invalid_values_in_the_tables_of_limits_stop_no_other_type() {
         assert!(!store.claim(claim(name, 9)).await.unwrap().jobs.is_empty(), "{name}");
     }
     store.types().await.unwrap();
-    store.set_limits(vec![(job_type("work"), Default::default())]).await.unwrap();
+    store.set_limits(WriteContext::local(), vec![(job_type("work"), Default::default())]).await.unwrap();
     assert_eq!(store.claim(claim("work", 9)).await.unwrap().jobs.len(), 1);
 }
 
@@ -64,10 +64,13 @@ async fn rates_that_are_not_in_use_leave_no_rows() {
     let file = File::new();
     let store = file.store();
     let per_group = rate(1000, Duration::from_millis(1), 1);
-    store.set_limits(vec![(job_type("work"), TypeLimits { per_group, ..TypeLimits::default() })]).await.unwrap();
+    store
+        .set_limits(WriteContext::local(), vec![(job_type("work"), TypeLimits { per_group, ..TypeLimits::default() })])
+        .await
+        .unwrap();
     for number in 0..100 {
         let group = Some(Group::parse(&number.to_string()).unwrap());
-        store.enqueue(vec![NewJob { group, ..job("work") }]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![NewJob { group, ..job("work") }]).await.unwrap();
         tokio::time::sleep(Duration::from_millis(1)).await;
         assert_eq!(store.claim(claim("work", 9)).await.unwrap().jobs.len(), 1);
     }

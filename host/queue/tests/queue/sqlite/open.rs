@@ -5,9 +5,9 @@ use std::time::Duration;
 use std::{fs, thread};
 
 use jobq_harness::needs_linux;
-use jobq_queue::StoreError;
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{Durability, OpenError, OpenMode, QueueOptions, SqliteStore, TableName};
+use jobq_queue::{StoreError, WriteContext};
 
 use super::File;
 use crate::store::{claim, job};
@@ -113,7 +113,7 @@ async fn queues_in_one_file_are_independent() {
     for name in ["jobs", "select", "_", "J0bs_2"] {
         let store = SqliteStore::open(named(&file, name), OpenMode::Create).unwrap();
         assert!(store.claim(claim("work", 9)).await.unwrap().jobs.is_empty(), "{name}");
-        store.enqueue(vec![job("work")]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
         store.close().await;
     }
     let tables: i64 = file.external().query_row("SELECT count(*) FROM jobq_queues", [], |row| row.get(0)).unwrap();
@@ -183,7 +183,7 @@ async fn a_closed_store_has_written_everything_and_refuses_calls() {
     let calls: Vec<_> = (0..20)
         .map(|_| {
             let store = store.clone();
-            tokio::spawn(async move { store.enqueue(vec![job("work")]).await })
+            tokio::spawn(async move { store.enqueue(WriteContext::local(), vec![job("work")]).await })
         })
         .collect();
     tokio::task::yield_now().await;
@@ -192,7 +192,7 @@ async fn a_closed_store_has_written_everything_and_refuses_calls() {
         call.await.unwrap().unwrap();
     }
     assert!(!file.path().with_extension("db-wal").exists());
-    assert!(matches!(store.enqueue(vec![job("work")]).await, Err(StoreError::Closed)));
+    assert!(matches!(store.enqueue(WriteContext::local(), vec![job("work")]).await, Err(StoreError::Closed)));
     assert!(matches!(store.counts().await, Err(StoreError::Closed)));
     let rows: i64 = file.external().query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
     assert_eq!(rows, 20);
@@ -204,7 +204,7 @@ async fn a_closed_store_has_written_everything_and_refuses_calls() {
 async fn a_store_that_has_only_read_leaves_the_log_to_others() {
     let file = File::new();
     let writer = file.store();
-    writer.enqueue(vec![job("work")]).await.unwrap();
+    writer.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     let external = file.external();
     let checkpointed = || external.query_row("PRAGMA wal_checkpoint(NOOP)", [], |row| row.get::<_, i64>(2)).unwrap();
     let reader = file.store();

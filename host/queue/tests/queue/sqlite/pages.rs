@@ -1,7 +1,7 @@
 //! How many pages operations write.
 
 use jobq_queue::prelude::*;
-use jobq_queue::{Claim, NewJob, Payload, WorkerName};
+use jobq_queue::{Claim, NewJob, Payload, WorkerName, WriteContext};
 use rusqlite::Connection;
 
 use super::File;
@@ -28,7 +28,7 @@ async fn the_first_attempt_does_not_write_the_payload_again() {
         let file = File::new();
         let store = file.store();
         let db = file.external();
-        store.enqueue(vec![job_of_pages(100)]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![job_of_pages(100)]).await.unwrap();
         let before = log_length(&db);
         let request = Claim { worker: WorkerName::new("w".repeat(worker)), ..claim("work", 1) };
         let claimed = store.claim(request).await.unwrap().jobs.remove(0);
@@ -43,8 +43,8 @@ async fn the_log_is_reset_after_a_burst() {
     let file = File::new();
     let store = file.store();
     let db = file.external();
-    store.enqueue(vec![job("work")]).await.unwrap();
-    store.enqueue((0..45).map(|_| job_of_pages(100)).collect()).await.unwrap();
-    store.enqueue(vec![job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), (0..45).map(|_| job_of_pages(100)).collect()).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     assert!(log_length(&db) < 100, "{} pages", log_length(&db));
 }

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore, TableName};
-use jobq_queue::{Filter, Id, JobRef, Status, Timestamp};
+use jobq_queue::{Filter, Id, JobRef, Status, Timestamp, WriteContext};
 use rusqlite::params;
 
 use super::File;
@@ -281,7 +281,7 @@ async fn invalid_utf_8_is_an_error_for_the_worker_and_replaced_for_readers() {
 async fn an_external_delete_removes_attempts_and_logs() {
     let file = File::new();
     let store = file.store();
-    store.enqueue(vec![crate::store::job("work"), crate::store::job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![crate::store::job("work"), crate::store::job("work")]).await.unwrap();
     for claimed in store.claim(claim("work", 2)).await.unwrap().jobs {
         let mut end = receipt(&claimed);
         end.lines.push(line("more"));

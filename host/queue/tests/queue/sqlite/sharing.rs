@@ -5,7 +5,7 @@ use std::time::Duration;
 use jobq_harness::{eventually, needs_linux};
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
-use jobq_queue::{ChangeCursor, NewJob, Payload, StoreError};
+use jobq_queue::{ChangeCursor, NewJob, Payload, StoreError, WriteContext};
 use rusqlite::Connection;
 use tokio::time::timeout;
 
@@ -19,7 +19,7 @@ async fn one_store_claims_what_another_wrote() {
     let file = File::new();
     let one = file.store();
     let two = file.store();
-    one.enqueue(vec![job("work")]).await.unwrap();
+    one.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     let claimed = two.claim(claim("work", 9)).await.unwrap().jobs.remove(0);
     assert!(one.claim(claim("work", 9)).await.unwrap().jobs.is_empty());
     two.complete(receipt(&claimed), "done".into(), vec![]).await.unwrap();
@@ -34,7 +34,7 @@ async fn an_external_write_is_noticed_once() {
     let one = file.store();
     let two = file.store();
     let seen = one.wait_for_change(ChangeCursor::default(), PACE, NET).await.unwrap();
-    two.enqueue(vec![job("work")]).await.unwrap();
+    two.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     let seen = one.wait_for_change(seen, PACE, NET).await.unwrap();
     assert!(timeout(Duration::from_millis(50), one.wait_for_change(seen, PACE, NET)).await.is_err());
     file.external().execute("INSERT INTO jobs (type) VALUES ('work')", []).unwrap();
@@ -45,7 +45,7 @@ async fn an_external_write_is_noticed_once() {
 async fn two_stores_claim_every_job_once() {
     let file = File::new();
     let stores = [file.store(), file.store()];
-    stores[0].enqueue((0..400).map(|_| job("work")).collect()).await.unwrap();
+    stores[0].enqueue(WriteContext::local(), (0..400).map(|_| job("work")).collect()).await.unwrap();
     let calls: Vec<_> = (0..80)
         .map(|number| {
             let store = stores[number % 2].clone();
@@ -65,7 +65,7 @@ async fn two_stores_claim_every_job_once() {
 async fn writes_wait_for_an_external_lock_but_reads_do_not() {
     let file = File::new();
     let store = file.store();
-    store.enqueue(vec![job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     let claimed = store.claim(claim("work", 1)).await.unwrap().jobs.remove(0);
     let external = file.external();
     external.execute_batch("BEGIN IMMEDIATE; INSERT INTO jobs (type) VALUES ('foreign')").unwrap();
@@ -75,7 +75,7 @@ async fn writes_wait_for_an_external_lock_but_reads_do_not() {
     let writes: Vec<_> = (0..50)
         .map(|_| {
             let store = store.clone();
-            tokio::spawn(async move { store.enqueue(vec![job("work")]).await })
+            tokio::spawn(async move { store.enqueue(WriteContext::local(), vec![job("work")]).await })
         })
         .collect();
     let completion = {
@@ -103,10 +103,10 @@ async fn a_write_that_reaches_its_busy_timeout_writes_nothing() {
             .unwrap();
     let external = file.external();
     external.execute_batch("BEGIN IMMEDIATE").unwrap();
-    assert!(matches!(store.enqueue(vec![job("work")]).await, Err(StoreError::Busy)));
+    assert!(matches!(store.enqueue(WriteContext::local(), vec![job("work")]).await, Err(StoreError::Busy)));
     external.execute_batch("COMMIT").unwrap();
     assert_eq!(store.counts().await.unwrap().len(), 0);
-    store.enqueue(vec![job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
 }
 
 #[test]
@@ -116,7 +116,7 @@ async fn a_long_read_transaction_blocks_no_writer() {
     let external = file.external();
     external.execute_batch("BEGIN").unwrap();
     let before: i64 = external.query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
-    store.enqueue(vec![job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     assert_eq!(store.claim(claim("work", 1)).await.unwrap().jobs.len(), 1);
     let after: i64 = external.query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
     assert_eq!((before, after), (0, 0));
@@ -174,7 +174,7 @@ async fn a_large_log_is_not_written_back_by_the_thread_that_renews_leases() {
     let file = File::new();
     let earlier = writers();
     let store = file.store();
-    store.enqueue(vec![job("work")]).await.unwrap();
+    store.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     let mut started = writers();
     started.retain(|thread, _| !earlier.contains_key(thread));
     let claimed = store.claim(claim("work", 1)).await.unwrap().jobs.remove(0);
@@ -208,7 +208,7 @@ fn reader(file: &File) -> Connection {
 async fn enqueue_megabytes(store: &SqliteStore, megabytes: usize) {
     let payload = Payload::parse(format!("\"{}\"", "x".repeat(1_000_000)), 1 << 20).unwrap();
     for _ in 0..megabytes {
-        store.enqueue(vec![NewJob { payload: payload.clone(), ..job("large") }]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![NewJob { payload: payload.clone(), ..job("large") }]).await.unwrap();
     }
 }
 

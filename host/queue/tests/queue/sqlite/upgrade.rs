@@ -3,6 +3,7 @@
 use std::fs;
 
 use jobq_harness::repository;
+use jobq_queue::WriteContext;
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenError, OpenMode, SqliteStore, TableName, schema};
 
@@ -103,7 +104,7 @@ async fn the_application_keeps_its_rows_triggers_and_indexes() {
          DELETE FROM jobs WHERE seq = 12",
     );
 
-    file.store().enqueue(vec![job("work")]).await.unwrap();
+    file.store().enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     assert_eq!(number(&file, "SELECT job FROM audit"), 13, "the trigger fires, and no `seq` is reused");
     assert_eq!(number(&file, "SELECT count(*) FROM invoices"), 1);
     execute(&file, "PRAGMA foreign_keys = on; DROP INDEX by_creation; DELETE FROM jobs WHERE seq = 2");

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore, TableName};
-use jobq_queue::{AttemptWrite, Claim, Claimed, Daemon, NewJob, Rescued, Status, Timestamp, WorkerName};
+use jobq_queue::{AttemptWrite, Claim, Claimed, Daemon, NewJob, Rescued, Status, Timestamp, WorkerName, WriteContext};
 
 use super::File;
 use crate::store::{EXPIRED, claim, job, receipt};
@@ -30,7 +30,7 @@ async fn working(store: &SqliteStore, name: &str, jobs: usize) -> Vec<Claimed> {
     store.register(&worker).await.unwrap();
     let mut claimed = Vec::new();
     for _ in 0..jobs {
-        store.enqueue(vec![NewJob { max_attempts: Some(2), ..job("work") }]).await.unwrap();
+        store.enqueue(WriteContext::local(), vec![NewJob { max_attempts: Some(2), ..job("work") }]).await.unwrap();
         let claim = Claim { worker: worker.clone(), ..claim("work", 1) };
         claimed.extend(store.claim(claim).await.unwrap().jobs);
     }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     Activity, AttemptFailure, Claim, Due, NewJob, Next, Outcome, Receipt, Retention, Timestamp, TypeOverview,
+    WriteContext,
 };
 
 use super::{DAY, EXPIRED, Queue, VOID_LEASE, claim, failure, job, keyed, receipt};
@@ -27,9 +28,9 @@ fn is_about(found: Option<Duration>, expected: Duration) -> bool {
 async fn jobs_count_when_they_are_added() {
     let queue = Queue::fresh();
     queue.add(keyed("k")).await;
-    queue.store.enqueue(vec![keyed("k"), job("work"), job("other")]).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), vec![keyed("k"), job("work"), job("other")]).await.unwrap();
     let missing = vec![job("work"), NewJob { max_attempts: Some(0), ..job("work") }];
-    queue.store.enqueue(missing).await.unwrap_err();
+    queue.store.enqueue(WriteContext::local(), missing).await.unwrap_err();
     let activity = queue.activity("work", MINUTE).await;
     assert_eq!(activity, Activity { enqueued: 2, ..Activity::default() });
     assert_eq!(queue.activity("other", MINUTE).await.enqueued, 1);
@@ -54,8 +55,8 @@ async fn attempts_count_by_outcome_with_their_wait_and_run_time() {
     let end = |index: usize| Receipt { duration: Duration::from_secs(40), ..receipt(&claimed[index]) };
     queue.store.complete(end(0), String::new(), vec![]).await.unwrap();
     let trapped = AttemptFailure { outcome: Outcome::Trapped, ..failure(Next::Dead) };
-    queue.store.fail(end(1), trapped).await.unwrap();
-    queue.store.snooze(end(2), DAY).await.unwrap();
+    queue.store.fail(WriteContext::local(), end(1), trapped).await.unwrap();
+    queue.store.snooze(WriteContext::local(), end(2), DAY).await.unwrap();
 
     let activity = queue.activity("work", 2 * MINUTE).await;
     let outcomes = [(Outcome::Completed, 1), (Outcome::Trapped, 1), (Outcome::Snoozed, 1)];
@@ -82,7 +83,7 @@ async fn a_wait_counts_when_the_attempt_started() {
 async fn lost_and_cancelled_attempts_count_once() {
     let queue = Queue::fresh();
     let cancelled = queue.running().await;
-    queue.store.cancel(&cancelled.id).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &cancelled.id).await.unwrap();
     queue.store.complete(receipt(&cancelled), String::new(), vec![]).await.unwrap();
     queue.add(job("work")).await;
     let lost = queue.store.claim(Claim { lease: VOID_LEASE, ..claim("work", 1) }).await.unwrap().jobs.remove(0);
@@ -99,7 +100,7 @@ async fn lost_and_cancelled_attempts_count_once() {
 async fn jobs_that_end_without_an_attempt_count_no_attempt() {
     let queue = Queue::fresh();
     let id = queue.add(job("work")).await;
-    queue.store.cancel(&id).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &id).await.unwrap();
     let unclaimed = queue.running().await;
     queue.store.unclaim(vec![unclaimed.lease]).await.unwrap();
     assert!(queue.activity("work", MINUTE).await.ended.is_empty());
@@ -137,7 +138,11 @@ async fn idle_types_make_room_for_new_ones() {
         queue.add(job("old-0")).await;
         queue.prune(Retention { completed: None, cancelled: None, dead: None }, 1).await;
     };
-    queue.store.enqueue((0..Activity::MAX_TYPES).map(|number| job(&format!("old-{number}"))).collect()).await.unwrap();
+    queue
+        .store
+        .enqueue(WriteContext::local(), (0..Activity::MAX_TYPES).map(|number| job(&format!("old-{number}"))).collect())
+        .await
+        .unwrap();
     upkeep(MINUTE).await;
     upkeep(30 * DAY).await;
     // PostgreSQL counts new jobs in a trigger, by its own clock.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     Cascade, Claimed, Dependency, DropSteps, Id, NewJob, Next, OnDuplicate, Retention, Status, StepFinish, StepWait,
-    WaitCondition, WaitReply,
+    WaitCondition, WaitReply, WriteContext,
 };
 use serde_json::{Value, json};
 
@@ -21,7 +21,11 @@ fn after(parent: &Id) -> NewJob {
 pub(crate) async fn spawn(queue: &Queue, parent: &Claimed, follow_ups: Vec<NewJob>) -> Vec<Id> {
     let ids = follow_ups.iter().map(|job| job.id.clone()).collect();
     begin(queue, parent, "spawn", 0).await;
-    queue.store.finish_step(StepFinish { follow_ups, ..finished(parent, "spawn", b"") }).await.unwrap();
+    queue
+        .store
+        .finish_step(WriteContext::local(), StepFinish { follow_ups, ..finished(parent, "spawn", b"") })
+        .await
+        .unwrap();
     ids
 }
 
@@ -31,13 +35,13 @@ pub(super) fn request(job: &Claimed, ids: &[Id], readable: &[&str]) -> StepWait 
 }
 
 pub(super) async fn wait(queue: &Queue, job: &Claimed, ids: &[Id]) -> WaitReply {
-    queue.store.wait(request(job, ids, &[])).await.unwrap()
+    queue.store.wait(WriteContext::local(), request(job, ids, &[])).await.unwrap()
 }
 
 /// Waits and ends the attempt, as a worker does.
 pub(crate) async fn suspend(queue: &Queue, job: &Claimed, ids: &[Id]) {
     let WaitReply::Suspend(delay) = wait(queue, job, ids).await else { panic!("the wait is over") };
-    queue.store.snooze(receipt(job), delay).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(job), delay).await.unwrap();
 }
 
 pub(super) async fn claim_children(queue: &Queue) -> Vec<Claimed> {
@@ -67,7 +71,7 @@ async fn the_parent_wakes_after_its_last_child_and_keeps_the_outcome() {
     suspend(&queue, &parent, &ids).await;
     let children = claim_children(&queue).await;
     complete(&queue, &children[0], "[1]").await;
-    queue.store.fail(receipt(&children[1]), failure(Next::Dead)).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&children[1]), failure(Next::Dead)).await.unwrap();
     assert!(queue.claim(1).await.is_empty());
     let waits = queue.store.waits(&parent.id).await.unwrap();
     let awaited = waits.jobs_of(&waits.current[0].name).unwrap();
@@ -75,7 +79,7 @@ async fn the_parent_wakes_after_its_last_child_and_keeps_the_outcome() {
     assert_eq!((&awaited.listed[0].job.id, awaited.listed[0].error.as_deref()), (&b, Some("no luck")));
     assert_eq!(queue.store.relatives(&parent.id).await.unwrap().parents, []);
 
-    queue.store.cancel(&c).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &c).await.unwrap();
     let woken = queue.claim(1).await.remove(0);
     let first = json!({"id": a.as_str(), "status": "completed", "result": [1], "error": null});
     let expected = json!([
@@ -87,7 +91,7 @@ async fn the_parent_wakes_after_its_last_child_and_keeps_the_outcome() {
     assert_eq!((woken.attempt, jobs(wait(&queue, &woken, &ids).await)), (1, expected.clone()));
 
     // The wait is over, so a retried child neither blocks the parent nor changes what it saw.
-    queue.store.retry(&b, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &b, policies(), DropSteps::None).await.unwrap();
     queue.store.requeue(receipt(&woken)).await.unwrap();
     assert_eq!(jobs(wait(&queue, &queue.claim(1).await[0], &ids).await), expected);
 }
@@ -114,7 +118,7 @@ async fn a_child_that_finishes_before_the_attempt_has_ended_wakes_the_parent() {
     let WaitReply::Suspend(delay) = wait(&queue, &parent, &ids).await else { panic!() };
     complete(&queue, &claim_children(&queue).await[0], "1").await;
     assert!(queue.claim(1).await.is_empty());
-    queue.store.snooze(receipt(&parent), delay).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(&parent), delay).await.unwrap();
     assert_eq!(queue.claim(1).await.len(), 1);
 }
 
@@ -126,14 +130,21 @@ async fn only_children_and_granted_dependencies_can_be_read() {
     let reader = queue.claim(1).await.remove(0);
     let stranger = queue.add(job("work")).await;
     for id in [stranger, Id::generate(), reader.id.clone()] {
-        let reply = queue.store.wait(request(&reader, std::slice::from_ref(&id), &["work"])).await.unwrap();
+        let reply = queue
+            .store
+            .wait(WriteContext::local(), request(&reader, std::slice::from_ref(&id), &["work"]))
+            .await
+            .unwrap();
         assert!(refusal(reply).contains(&format!("`{id}` is not a child")));
     }
     let ids = [dependency];
-    let reply = queue.store.wait(request(&reader, &ids, &["mail"])).await.unwrap();
+    let reply = queue.store.wait(WriteContext::local(), request(&reader, &ids, &["mail"])).await.unwrap();
     assert!(refusal(reply).contains("add \"work\" to `read_results`"));
     assert_eq!(queue.store.steps(&reader.id).await.unwrap(), []);
-    assert_eq!(jobs(queue.store.wait(request(&reader, &ids, &["work"])).await.unwrap())[0]["result"], "done");
+    assert_eq!(
+        jobs(queue.store.wait(WriteContext::local(), request(&reader, &ids, &["work"])).await.unwrap())[0]["result"],
+        "done"
+    );
 }
 
 #[test]
@@ -153,7 +164,7 @@ async fn a_wait_is_not_refused_for_a_cycle_through_a_finished_job() {
     let parent = queue.running().await;
     let between = after(&parent.id);
     let ids = spawn(&queue, &parent, vec![between.clone(), after(&between.id)]).await;
-    queue.store.cancel(&between.id).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &between.id).await.unwrap();
     suspend(&queue, &parent, &ids[1..]).await;
     complete(&queue, &claim_children(&queue).await[0], "1").await;
     assert_eq!(queue.claim(1).await[0].id, parent.id);
@@ -164,12 +175,12 @@ async fn a_finished_child_forms_a_cycle_only_once_it_is_retried() {
     let queue = Queue::fresh();
     let parent = queue.running().await;
     let ids = spawn(&queue, &parent, vec![after(&parent.id), job("child")]).await;
-    queue.store.cancel(&ids[0]).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &ids[0]).await.unwrap();
     suspend(&queue, &parent, &ids).await;
     assert_eq!(claim_children(&queue).await.len(), 1);
     assert_eq!(queue.job(&parent.id).await.status, Status::Pending);
 
-    queue.store.retry(&ids[0], policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &ids[0], policies(), DropSteps::None).await.unwrap();
     claim_children(&queue).await;
     assert!(queue.all().await.iter().any(|job| job.error.as_deref().is_some_and(|error| error.contains("cycle"))));
 }
@@ -195,7 +206,7 @@ async fn cancelling_cascades_to_awaited_children_only() {
     let grandchildren = spawn(&queue, &children[1], vec![job("grandchild")]).await;
     suspend(&queue, &children[1], &grandchildren).await;
 
-    queue.store.cancel(&parent.id).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &parent.id).await.unwrap();
     let statuses: Vec<Status> = queue.all().await.iter().rev().map(|job| job.status).collect();
     let cancelled = Status::Cancelled;
     assert_eq!(statuses, [cancelled, Status::Completed, cancelled, cancelled, Status::Running, cancelled]);
@@ -214,9 +225,9 @@ async fn retention_keeps_children_until_their_creator_completes() {
         queue.store.prune(retention.into(), 99).await.unwrap().deleted
     };
     assert_eq!(prune().await, 0, "the wait hasn't begun yet");
-    queue.store.fail(receipt(&parent), failure(Next::Dead)).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&parent), failure(Next::Dead)).await.unwrap();
     assert_eq!(prune().await, 0, "the parent can be retried");
-    queue.store.retry(&parent.id, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &parent.id, policies(), DropSteps::None).await.unwrap();
     let parent = queue.claim(1).await.remove(0);
     assert_eq!(jobs(wait(&queue, &parent, &ids).await)[0]["result"], 1);
     complete(&queue, &parent, "").await;
@@ -233,7 +244,11 @@ async fn a_superseded_child_is_reported_as_cancelled() {
         || NewJob { job_type: job_type("child"), on_duplicate: OnDuplicate::Replace { max_wait: None }, ..keyed("k") };
     let ids = spawn(&queue, &parent, vec![child()]).await;
     suspend(&queue, &parent, &ids).await;
-    queue.store.fail(receipt(&claim_children(&queue).await[0]), failure(Next::Retry(HOUR))).await.unwrap();
+    queue
+        .store
+        .fail(WriteContext::local(), receipt(&claim_children(&queue).await[0]), failure(Next::Retry(HOUR)))
+        .await
+        .unwrap();
     queue.add(child()).await;
     assert_eq!(jobs(wait(&queue, &queue.claim(1).await[0], &ids).await)[0]["status"], "cancelled");
 }
@@ -254,7 +269,7 @@ async fn a_child_that_someone_else_overwrites_wakes_its_parent_with_a_refusal() 
         if is_by_a_handler {
             spawn(&queue, &other, vec![replacing_child()]).await;
         } else {
-            queue.store.enqueue(vec![replacing_child()]).await.unwrap();
+            queue.store.enqueue(WriteContext::local(), vec![replacing_child()]).await.unwrap();
         }
 
         let parent = queue.claim(1).await.remove(0);
@@ -262,7 +277,7 @@ async fn a_child_that_someone_else_overwrites_wakes_its_parent_with_a_refusal() 
             assert!(refusal(wait(&queue, reader, &ids[..1]).await).contains("replaced"));
         }
         assert_eq!(queue.job(&ids[1]).await.enqueued_by.as_ref(), Some(&parent.id), "the other child is still its own");
-        queue.store.cancel(&parent.id).await.unwrap();
+        queue.store.cancel(WriteContext::local(), &parent.id).await.unwrap();
         assert_eq!(queue.job(&ids[0]).await.status, Status::Pending, "it is no longer cancelled with the parent");
     }
 }
@@ -280,17 +295,21 @@ async fn a_parent_that_overwrites_its_own_child_keeps_it() {
 async fn with_dead_child(queue: &Queue) -> (Claimed, Vec<Id>) {
     let parent = queue.running().await;
     let ids = spawn(queue, &parent, vec![job("child")]).await;
-    queue.store.fail(receipt(&claim_children(queue).await[0]), failure(Next::Dead)).await.unwrap();
+    queue
+        .store
+        .fail(WriteContext::local(), receipt(&claim_children(queue).await[0]), failure(Next::Dead))
+        .await
+        .unwrap();
     assert_eq!(jobs(wait(queue, &parent, &ids).await)[0]["status"], "dead");
     (parent, ids)
 }
 
 /// Lets `parent` die, repairs its child and retries the parent. Returns the status that its wait then reports.
 async fn status_after_repair(queue: &Queue, parent: &Claimed, ids: &[Id]) -> Value {
-    queue.store.fail(receipt(parent), failure(Next::Dead)).await.unwrap();
-    queue.store.retry(&ids[0], policies(), DropSteps::None).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(parent), failure(Next::Dead)).await.unwrap();
+    queue.store.retry(WriteContext::local(), &ids[0], policies(), DropSteps::None).await.unwrap();
     complete(queue, &claim_children(queue).await[0], "1").await;
-    queue.store.retry(&parent.id, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &parent.id, policies(), DropSteps::None).await.unwrap();
     jobs(wait(queue, &queue.claim(1).await[0], ids).await)[0]["status"].take()
 }
 
@@ -310,10 +329,13 @@ async fn a_wait_for_a_deleted_job_keeps_its_outcome_in_a_retry() {
     let queue = Queue::fresh();
     let (parent, ids) = with_dead_child(&queue).await;
     let child = vec![queue.job(&ids[0]).await.reference];
-    assert_eq!(queue.store.delete_many(child.clone(), vec![Status::Dead]).await.unwrap().kept, 1);
-    queue.store.fail(receipt(&parent), failure(Next::Dead)).await.unwrap();
-    assert_eq!(queue.store.delete_many(child, vec![Status::Dead]).await.unwrap().deleted, 1);
-    queue.store.retry(&parent.id, policies(), DropSteps::None).await.unwrap();
+    assert_eq!(
+        queue.store.delete_many(WriteContext::local(), child.clone(), vec![Status::Dead]).await.unwrap().kept,
+        1
+    );
+    queue.store.fail(WriteContext::local(), receipt(&parent), failure(Next::Dead)).await.unwrap();
+    assert_eq!(queue.store.delete_many(WriteContext::local(), child, vec![Status::Dead]).await.unwrap().deleted, 1);
+    queue.store.retry(WriteContext::local(), &parent.id, policies(), DropSteps::None).await.unwrap();
     assert_eq!(jobs(wait(&queue, &queue.claim(1).await[0], &ids).await)[0]["status"], "dead");
 }
 
@@ -339,7 +361,7 @@ async fn children_that_are_not_awaited_are_cancelled_only_on_request() {
         let parent = queue.running().await;
         spawn(&queue, &parent, vec![job("child")]).await;
         let grandchild = spawn(&queue, &claim_children(&queue).await[0], vec![job("grandchild")]).await;
-        queue.store.cancel_with(&parent.id, cascade).await.unwrap();
+        queue.store.cancel_with(WriteContext::local(), &parent.id, cascade).await.unwrap();
         assert_eq!(queue.job(&grandchild[0]).await.status, expected);
     }
 }

@@ -2,6 +2,7 @@
 
 use jobq_queue::{
     AttemptWrite, Cancelled, Id, Lease, LogCursor, Next, Outcome, Progress, Receipt, Status, Timestamp, WorkerName,
+    WriteContext,
 };
 
 use super::progress::progress;
@@ -16,7 +17,7 @@ async fn a_waiting_job_is_cancelled() {
         let before = queue.job(&id).await;
         let outcomes = queue.outcomes(&id).await;
         let start = Timestamp::now();
-        assert_eq!(queue.store.cancel(&id).await.unwrap(), Cancelled::From(status));
+        assert_eq!(queue.store.cancel(WriteContext::local(), &id).await.unwrap(), Cancelled::From(status));
         let stored = queue.job(&id).await;
         assert!(is_since(stored.completed_at.unwrap(), start));
         assert_eq!((stored.status, stored.attempts), (Status::Cancelled, before.attempts));
@@ -32,7 +33,7 @@ async fn a_cancelled_running_job_is_never_overwritten() {
     let queue = Queue::fresh();
     let watch = queue.other_jobs().await;
     let claimed = queue.running().await;
-    assert_eq!(queue.store.cancel(&claimed.id).await.unwrap(), Cancelled::From(Status::Running));
+    assert_eq!(queue.store.cancel(WriteContext::local(), &claimed.id).await.unwrap(), Cancelled::From(Status::Running));
     let stored = queue.job(&claimed.id).await;
     assert_eq!((stored.status, stored.attempts, stored.lease_until), (Status::Cancelled, 0, None));
     let entry = queue.store.attempts(&claimed.id).await.unwrap().remove(0);
@@ -40,7 +41,10 @@ async fn a_cancelled_running_job_is_never_overwritten() {
     assert_eq!(entry.started_at.after(entry.duration), stored.completed_at.unwrap());
     let end = || receipt(&claimed);
     assert_eq!(queue.store.complete(end(), "late".into(), vec![]).await.unwrap(), AttemptWrite::LeaseLost);
-    assert_eq!(queue.store.fail(end(), failure(Next::Dead)).await.unwrap(), AttemptWrite::LeaseLost);
+    assert_eq!(
+        queue.store.fail(WriteContext::local(), end(), failure(Next::Dead)).await.unwrap(),
+        AttemptWrite::LeaseLost
+    );
     assert_eq!(queue.job(&claimed.id).await, stored);
     assert_eq!(queue.outcomes(&claimed.id).await, [Outcome::Cancelled]);
     watch.are_unchanged(&queue).await;
@@ -50,10 +54,10 @@ async fn a_cancelled_running_job_is_never_overwritten() {
 async fn the_attempt_of_a_cancelled_job_gets_what_its_guest_still_does() {
     let queue = Queue::fresh();
     let claimed = queue.running().await;
-    queue.store.cancel(&claimed.id).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &claimed.id).await.unwrap();
     let stored = queue.job(&claimed.id).await;
     let update = Progress { lines: vec![line("so long")], ..progress(&claimed, 9, "no") };
-    queue.store.save_progress(vec![update]).await.unwrap();
+    queue.store.save_progress(WriteContext::local(), vec![update]).await.unwrap();
     let other = Lease { worker: WorkerName::new("another"), ..claimed.lease.clone() };
     // The last call repeats the previous one, as a worker does after a lost response.
     for lease in [other, claimed.lease.clone(), claimed.lease.clone()] {
@@ -75,7 +79,7 @@ async fn a_finished_job_is_not_cancelled() {
         let queue = Queue::fresh();
         let id = queue.in_state(status).await.id;
         let before = queue.job(&id).await;
-        assert_eq!(queue.store.cancel(&id).await.unwrap(), Cancelled::Forbidden(status));
+        assert_eq!(queue.store.cancel(WriteContext::local(), &id).await.unwrap(), Cancelled::Forbidden(status));
         assert_eq!(queue.job(&id).await, before);
     }
 }
@@ -83,5 +87,5 @@ async fn a_finished_job_is_not_cancelled() {
 #[test]
 async fn a_job_that_does_not_exist_is_not_found() {
     let queue = Queue::fresh();
-    assert_eq!(queue.store.cancel(&Id::generate()).await.unwrap(), Cancelled::NotFound);
+    assert_eq!(queue.store.cancel(WriteContext::local(), &Id::generate()).await.unwrap(), Cancelled::NotFound);
 }

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Claim, Claimed, Due, Group, Id, NewJob, Next, Quota, Status, Timestamp, TypeLimits, Want};
+use jobq_queue::{
+    Claim, Claimed, Due, Group, Id, NewJob, Next, Quota, Status, Timestamp, TypeLimits, Want, WriteContext,
+};
 
 use super::limits::max_running;
 use super::{DAY, HOUR, MayHaveMore, Queue, claim, due_in, failure, is_since, job, job_type, next_in, receipt, want};
@@ -21,7 +23,7 @@ fn before(minutes: i64) -> Due {
 async fn the_example_in_the_design_notes_leases_what_it_says() {
     let (queue, clock) = Queue::with_clock();
     let limits = TypeLimits { total: Quota::default(), per_group: max_running(1) };
-    queue.store.set_limits(vec![(job_type("report"), limits)]).await.unwrap();
+    queue.store.set_limits(WriteContext::local(), vec![(job_type("report"), limits)]).await.unwrap();
     let table = [
         ("mail", 0, -10, None),
         ("report", 0, -9, Some("acme")),
@@ -72,8 +74,12 @@ async fn a_claimed_job_is_running_under_a_lease() {
 async fn a_claim_keeps_the_last_error_and_resets_the_progress() {
     let queue = Queue::fresh();
     let claimed = queue.running().await;
-    queue.store.save_progress(vec![super::progress::progress(&claimed, 40, "half")]).await.unwrap();
-    queue.store.fail(receipt(&claimed), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    queue
+        .store
+        .save_progress(WriteContext::local(), vec![super::progress::progress(&claimed, 40, "half")])
+        .await
+        .unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&claimed), failure(Next::Retry(Duration::ZERO))).await.unwrap();
     let again = queue.claim(1).await.remove(0);
     assert!(again.lease.token > claimed.lease.token && again.attempt == 2);
     let stored = queue.job(&again.id).await;
@@ -107,7 +113,7 @@ async fn many_jobs_due_at_the_same_time_keep_their_order() {
         expected.push((-job.priority, at, index, job.id.clone()));
     }
     expected.sort();
-    queue.store.enqueue(jobs).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), jobs).await.unwrap();
     let mut taken = Vec::new();
     for limit in [1, 7, 64, 100, 500] {
         taken.extend(ids(&queue.claim(limit).await));
@@ -250,7 +256,7 @@ async fn the_next_job_of_a_type_is_its_earliest_of_all_priorities() {
 async fn a_failed_job_waits_until_it_is_due() {
     let queue = Queue::fresh();
     let claimed = queue.running().await;
-    queue.store.fail(receipt(&claimed), failure(Next::Retry(DAY))).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&claimed), failure(Next::Retry(DAY))).await.unwrap();
     let claims = queue.store.claim(claim("work", 9)).await.unwrap();
     assert!(claims.jobs.is_empty() && next_in(&claims, "work").unwrap().unwrap() > HOUR);
 }
@@ -258,7 +264,7 @@ async fn a_failed_job_waits_until_it_is_due() {
 #[test]
 async fn concurrent_workers_claim_each_job_once() {
     let queue = Queue::fresh();
-    queue.store.enqueue((0..200).map(|_| job("work")).collect()).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), (0..200).map(|_| job("work")).collect()).await.unwrap();
     let workers: Vec<_> = (0..20)
         .map(|_| {
             let store = queue.store.clone();

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use jobq_queue::{AttemptWrite, Digest, Enqueued, LogCursor, NewJob, Next, Outcome, Receipt, Status, Timestamp};
+use jobq_queue::{
+    AttemptWrite, Digest, Enqueued, LogCursor, NewJob, Next, Outcome, Receipt, Status, Timestamp, WriteContext,
+};
 
 use super::{DAY, Queue, failure, is_since, job, job_type, keyed, line, receipt};
 
@@ -37,7 +39,7 @@ async fn a_completed_job_has_a_result_and_an_attempt() {
 async fn a_completion_clears_the_error_of_earlier_attempts() {
     let queue = Queue::fresh();
     let first = queue.running().await;
-    queue.store.fail(receipt(&first), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&first), failure(Next::Retry(Duration::ZERO))).await.unwrap();
     let second = queue.claim(1).await.remove(0);
     queue.store.complete(receipt(&second), String::new(), vec![]).await.unwrap();
     let stored = queue.job(&first.id).await;
@@ -49,7 +51,7 @@ async fn a_completion_clears_the_error_of_earlier_attempts() {
 async fn a_stale_lease_completes_nothing() {
     let queue = Queue::fresh();
     let stale = queue.running().await;
-    queue.store.snooze(receipt(&stale), Duration::ZERO).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(&stale), Duration::ZERO).await.unwrap();
     let watch = queue.other_jobs().await;
     let before = queue.job(&stale.id).await;
     let lost = queue.store.complete(receipt(&stale), "late".into(), vec![job("follow")]).await.unwrap();
@@ -86,7 +88,7 @@ async fn a_follow_up_may_take_the_key_of_its_job() {
 #[test]
 async fn concurrent_completions_each_complete_their_own_job() {
     let queue = Queue::fresh();
-    let added = queue.store.enqueue((0..100).map(|_| job("work")).collect()).await.unwrap();
+    let added = queue.store.enqueue(WriteContext::local(), (0..100).map(|_| job("work")).collect()).await.unwrap();
     assert!(added.iter().all(|result| matches!(result, Enqueued::Added(_))));
     let calls: Vec<_> = queue
         .claim(100)
@@ -113,13 +115,13 @@ async fn attempts_and_logs_keep_the_last_hundred_attempts() {
     for round in 1..=105 {
         let claimed = queue.claim(1).await.remove(0);
         let end = Receipt { lines: vec![line(&format!("round {round}"))], ..receipt(&claimed) };
-        queue.store.fail(end, failure(Next::Retry(Duration::ZERO))).await.unwrap();
+        queue.store.fail(WriteContext::local(), end, failure(Next::Retry(Duration::ZERO))).await.unwrap();
     }
     let attempts = queue.store.attempts(&id).await.unwrap();
     assert_eq!((attempts.len(), attempts[0].attempt, attempts[99].attempt), (100, 6, 105));
     let logs = queue.store.logs(&id, LogCursor::default()).await.unwrap().lines;
     assert_eq!((logs.len(), logs[0].message.as_str()), (100, "round 6"));
     let claimed = queue.claim(1).await.remove(0);
-    queue.store.snooze(receipt(&claimed), DAY).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(&claimed), DAY).await.unwrap();
     assert_eq!(queue.store.attempts(&id).await.unwrap().len(), 100);
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     Claim, Crash, Crashes, Digest, DropSteps, Id, NewJob, Next, Outcome, Status, Suspect, TypeRules, WorkerName,
+    WriteContext,
 };
 
 use super::{DAY, EXPIRED, Queue, claim_under, failure, job, policies, receipt};
@@ -83,8 +84,8 @@ async fn only_a_suspect_that_crashes_alone_is_dead() {
     assert_eq!(queue.store.attempts(&guilty).await.unwrap()[2].digest, Some(VERSION));
     assert_eq!((queue.job(&unstarted).await.crashes, queue.outcomes(&unstarted).await), (Crashes(0), vec![]));
 
-    queue.store.cancel(&unstarted).await.unwrap();
-    queue.store.retry(&guilty, policies(), DropSteps::None).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &unstarted).await.unwrap();
+    queue.store.retry(WriteContext::local(), &guilty, policies(), DropSteps::None).await.unwrap();
     die(&queue, &[Death::CrashAlone]).await;
     assert_eq!(queue.job(&guilty).await.status, Status::Dead, "a retried job is still a suspect");
 }
@@ -103,11 +104,11 @@ async fn a_kill_neither_makes_nor_clears_a_suspect() {
 #[test]
 async fn an_attempt_that_ends_on_its_own_clears_a_suspect() {
     let queue = Queue::fresh();
-    queue.store.enqueue(vec![job("work"), job("work"), job("work")]).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), vec![job("work"), job("work"), job("work")]).await.unwrap();
     die(&queue, &[Death::Crash; 2]).await;
     let jobs = queue.claim(3).await;
-    queue.store.fail(receipt(&jobs[0]), failure(Next::Retry(DAY))).await.unwrap();
-    queue.store.snooze(receipt(&jobs[1]), DAY).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&jobs[0]), failure(Next::Retry(DAY))).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(&jobs[1]), DAY).await.unwrap();
     queue.store.requeue(receipt(&jobs[2])).await.unwrap();
     for (job, crashes) in jobs.iter().zip([0, 0, 2]) {
         assert_eq!(queue.job(&job.id).await.crashes, Crashes(crashes));

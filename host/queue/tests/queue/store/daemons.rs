@@ -2,7 +2,7 @@
 
 use jobq_queue::{
     Daemon, ExternalWorker, Lifetime, PluginReport, PluginSource, PluginState, Remedy, SettingsProblem, SettingsReport,
-    Timestamp, TypeLimits, WorkerName,
+    Timestamp, TypeLimits, WorkerName, WriteContext,
 };
 
 use super::limits::max_running;
@@ -117,7 +117,7 @@ async fn a_daemon_learns_that_another_has_stopped_or_written_shared_settings() {
     queue.store.set_schedules(vec![spec("a")], vec![]).await.unwrap();
     assert!(has_changed().await);
     let limits = TypeLimits { total: max_running(1), ..TypeLimits::default() };
-    queue.store.set_limits(vec![(job_type("a"), limits)]).await.unwrap();
+    queue.store.set_limits(WriteContext::local(), vec![(job_type("a"), limits)]).await.unwrap();
     assert!(has_changed().await);
     queue.store.set_lifetimes([(pattern("a"), Lifetime::default())].into()).await.unwrap();
     assert!(has_changed().await);

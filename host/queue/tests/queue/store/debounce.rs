@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     CancelledBy, Dependency, DropSteps, Due, Enqueued, Filter, Id, NewJob, Next, OnDuplicate, Payload, Status,
-    Timestamp,
+    Timestamp, WriteContext,
 };
 
 use super::{DAY, HOUR, Queue, failure, job, job_type, keyed, policies, receipt, steps};
@@ -17,7 +17,7 @@ fn replacing(payload: &str, delay: Duration) -> NewJob {
 }
 
 async fn enqueue(queue: &Queue, job: NewJob) -> Enqueued {
-    queue.store.enqueue(vec![job]).await.unwrap().remove(0)
+    queue.store.enqueue(WriteContext::local(), vec![job]).await.unwrap().remove(0)
 }
 
 #[test]
@@ -56,7 +56,7 @@ async fn a_failed_holder_is_superseded_by_a_job_that_takes_over_its_children() {
     let after = vec![Dependency { parent: holder.clone(), any_end: false }];
     let child = queue.add(NewJob { after, ..job("child") }).await;
     let claimed = queue.claim(1).await.remove(0);
-    queue.store.fail(receipt(&claimed), failure(Next::Retry(DAY))).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&claimed), failure(Next::Retry(DAY))).await.unwrap();
 
     let successor = queue.add(replacing("2", Duration::ZERO)).await;
     let old = queue.job(&holder).await;
@@ -77,8 +77,8 @@ async fn a_holder_between_two_steps_finishes_before_its_successor_starts() {
         steps::begin(&queue, &claimed, "charge", 0).await;
         steps::finish(&queue, &claimed, "charge", b"paid").await;
         let ended = match is_asleep {
-            true => queue.store.snooze(receipt(&claimed), HOUR).await,
-            false => queue.store.fail(receipt(&claimed), failure(Next::Retry(HOUR))).await,
+            true => queue.store.snooze(WriteContext::local(), receipt(&claimed), HOUR).await,
+            false => queue.store.fail(WriteContext::local(), receipt(&claimed), failure(Next::Retry(HOUR))).await,
         };
         ended.unwrap();
 
@@ -97,7 +97,7 @@ async fn a_replacement_may_follow_a_child_that_has_finished() {
     let after = |parent: &Id| vec![Dependency { parent: parent.clone(), any_end: true }];
     let holder = queue.add(keyed("k")).await;
     let child = queue.add(NewJob { after: after(&holder), ..job("child") }).await;
-    queue.store.cancel(&child).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &child).await.unwrap();
     enqueue(&queue, NewJob { after: after(&child), ..replacing("2", Duration::ZERO) }).await;
     assert_eq!(queue.claim(9).await[0].payload.as_deref(), Ok("2"));
 }
@@ -109,7 +109,7 @@ async fn a_replacement_waits_for_its_parents_unless_they_wait_for_it() {
     let holder = queue.add(keyed("k")).await;
     let child = queue.add(NewJob { after: after(&holder), ..job("child") }).await;
     let cycle = NewJob { after: after(&child), ..replacing("2", Duration::ZERO) };
-    let refused = queue.store.enqueue(vec![cycle]).await.unwrap_err();
+    let refused = queue.store.enqueue(WriteContext::local(), vec![cycle]).await.unwrap_err();
     assert!(refused.to_string().contains("cycle"), "{refused}");
     assert_eq!(queue.job(&holder).await.payload, r#"{"to":"ada"}"#);
 
@@ -128,14 +128,14 @@ async fn a_running_holder_is_left_alone_and_one_job_waits_behind_it() {
     assert_eq!(enqueue(&queue, keyed("k")).await, Enqueued::Duplicate(running.id.clone()));
     assert!(queue.claim(9).await.is_empty(), "it waits");
     assert_eq!(queue.job(&running.id).await.payload, r#"{"to":"ada"}"#);
-    queue.store.fail(receipt(&running), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&running), failure(Next::Retry(Duration::ZERO))).await.unwrap();
     let again = queue.claim(9).await;
     assert_eq!(
         again.iter().map(|job| &job.id).collect::<Vec<_>>(),
         [&running.id],
         "also while the first one is retried"
     );
-    queue.store.fail(receipt(&again[0]), failure(Next::Dead)).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&again[0]), failure(Next::Dead)).await.unwrap();
     let last = queue.claim(9).await.remove(0);
     assert_eq!((last.id, last.payload.unwrap()), (behind, "3".to_owned()));
 }
@@ -146,7 +146,7 @@ async fn nothing_is_replaced_if_another_job_of_the_call_is_refused() {
     let id = queue.add(replacing("1", HOUR)).await;
     let before = queue.job(&id).await;
     let refused = NewJob { max_attempts: Some(0), ..job("work") };
-    assert!(queue.store.enqueue(vec![replacing("2", HOUR), refused]).await.is_err());
+    assert!(queue.store.enqueue(WriteContext::local(), vec![replacing("2", HOUR), refused]).await.is_err());
     assert_eq!(queue.job(&id).await, before);
 }
 
@@ -181,11 +181,11 @@ async fn a_key_is_free_once_its_time_is_over_or_its_job_is_dead() {
                 tokio::task::yield_now().await;
             }
         } else {
-            queue.store.fail(receipt(&claimed), failure(Next::Dead)).await.unwrap();
+            queue.store.fail(WriteContext::local(), receipt(&claimed), failure(Next::Dead)).await.unwrap();
         }
         last = Some(id);
     }
-    queue.store.retry(&last.unwrap(), policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &last.unwrap(), policies(), DropSteps::None).await.unwrap();
     assert!(matches!(enqueue(&queue, keyed("k")).await, Enqueued::Duplicate(_)));
 }
 
@@ -196,16 +196,20 @@ async fn a_bulk_retry_revives_the_successor_instead_of_the_job_that_it_replaced(
         let holder = queue.add(keyed("k")).await;
         let claimed = queue.claim(1).await.remove(0);
         if has_failed {
-            queue.store.fail(receipt(&claimed), failure(Next::Retry(DAY))).await.unwrap();
+            queue.store.fail(WriteContext::local(), receipt(&claimed), failure(Next::Retry(DAY))).await.unwrap();
         }
         let successor = queue.add(replacing("2", HOUR)).await;
         for id in [&successor, &holder] {
-            queue.store.cancel(id).await.unwrap();
+            queue.store.cancel(WriteContext::local(), id).await.unwrap();
         }
 
         let mut jobs = queue.store.select(Filter { limit: 9, ..Filter::default() }).await.unwrap().jobs;
         jobs.sort();
-        let result = queue.store.retry_many(jobs, vec![Status::Cancelled], policies(), DropSteps::None).await.unwrap();
+        let result = queue
+            .store
+            .retry_many(WriteContext::local(), jobs, vec![Status::Cancelled], policies(), DropSteps::None)
+            .await
+            .unwrap();
         assert_eq!((result.moved, result.key_taken), (1, 1));
         assert_eq!(queue.claim(9).await.remove(0).id, successor);
     }

@@ -1,6 +1,6 @@
 //! Deleting jobs by request.
 
-use jobq_queue::{Deleted, Id, LogCursor, Status};
+use jobq_queue::{Deleted, Id, LogCursor, Status, WriteContext};
 
 use super::{Queue, job};
 
@@ -18,7 +18,7 @@ async fn jobs_are_deleted_with_their_attempts_and_logs() {
     let waiting = queue.job(&queue.add(job("work")).await).await;
     ids.push(waiting.id);
     references.push(waiting.reference);
-    let deleted = queue.store.delete_many(references, Status::ALL.to_vec()).await.unwrap();
+    let deleted = queue.store.delete_many(WriteContext::local(), references, Status::ALL.to_vec()).await.unwrap();
     assert_eq!(deleted, Deleted { deleted: 5, ..Deleted::default() });
     for id in ids {
         assert_eq!(queue.store.find(&id).await.unwrap(), None);
@@ -32,7 +32,8 @@ async fn jobs_are_deleted_with_their_attempts_and_logs() {
 async fn a_running_job_is_never_deleted() {
     let queue = Queue::fresh();
     let running = queue.running().await;
-    let deleted = queue.store.delete_many(vec![running.lease.job], Status::ALL.to_vec()).await.unwrap();
+    let deleted =
+        queue.store.delete_many(WriteContext::local(), vec![running.lease.job], Status::ALL.to_vec()).await.unwrap();
     assert_eq!(deleted, Deleted { gone: 1, ..Deleted::default() });
     assert_eq!(queue.job(&running.id).await.status, Status::Running);
 }
@@ -43,9 +44,10 @@ async fn jobs_in_other_states_and_deleted_ones_are_passed_over() {
     let dead = queue.in_state(Status::Dead).await;
     let watch = queue.other_jobs().await;
     let references = vec![dead.lease.job, queue.no_job().await];
-    let deleted = queue.store.delete_many(references.clone(), vec![Status::Completed]).await.unwrap();
+    let deleted =
+        queue.store.delete_many(WriteContext::local(), references.clone(), vec![Status::Completed]).await.unwrap();
     assert_eq!(deleted, Deleted { gone: 2, ..Deleted::default() });
-    let deleted = queue.store.delete_many(references, vec![Status::Dead]).await.unwrap();
+    let deleted = queue.store.delete_many(WriteContext::local(), references, vec![Status::Dead]).await.unwrap();
     assert_eq!(deleted, Deleted { deleted: 1, gone: 1, ..Deleted::default() });
     watch.are_unchanged(&queue).await;
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     CancelledBy, Dependency, DependencyState, DropSteps, Due, Enqueued, Id, Key, NewJob, Next, Retention, Retried,
-    Status, StoreError,
+    Status, StoreError, WriteContext,
 };
 
 use super::{HOUR, Queue, claim, failure, job, policies, receipt};
@@ -33,12 +33,12 @@ async fn end_parent(queue: &Queue, next: Option<Next>) {
     let claimed = queue.claim(1).await.remove(0);
     match next {
         None => queue.store.complete(receipt(&claimed), "1".into(), vec![]).await.unwrap(),
-        Some(next) => queue.store.fail(receipt(&claimed), failure(next)).await.unwrap(),
+        Some(next) => queue.store.fail(WriteContext::local(), receipt(&claimed), failure(next)).await.unwrap(),
     };
 }
 
 async fn retry(queue: &Queue, id: &Id) -> Retried {
-    queue.store.retry(id, policies(), DropSteps::None).await.unwrap()
+    queue.store.retry(WriteContext::local(), id, policies(), DropSteps::None).await.unwrap()
 }
 
 #[test]
@@ -114,7 +114,7 @@ async fn a_job_that_was_cancelled_manually_stays_cancelled() {
     let queue = Queue::fresh();
     let parent = queue.add(job("work")).await;
     let child = queue.add(after(&[&parent])).await;
-    queue.store.cancel(&child).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &child).await.unwrap();
     end_parent(&queue, Some(Next::Dead)).await;
     due_children(&queue).await;
     retry(&queue, &parent).await;
@@ -158,7 +158,7 @@ async fn a_bulk_enqueue_may_refer_to_its_earlier_jobs() {
     let bottom = after(&[&left.id, &right.id]);
     let sides = [left.id.clone(), right.id.clone()];
     let bottom_id = bottom.id.clone();
-    let results = queue.store.enqueue(vec![top, left, right, bottom]).await.unwrap();
+    let results = queue.store.enqueue(WriteContext::local(), vec![top, left, right, bottom]).await.unwrap();
     assert_eq!(results[0], Enqueued::Duplicate(holder.clone()));
     end_parent(&queue, None).await;
     assert_eq!(due_children(&queue).await, sides);
@@ -178,7 +178,7 @@ async fn a_job_cannot_wait_for_one_that_does_not_exist() {
     let queue = Queue::fresh();
     let good = job("work");
     let bad = after(&[&Id::generate()]);
-    let refused = queue.store.enqueue(vec![good, bad]).await;
+    let refused = queue.store.enqueue(WriteContext::local(), vec![good, bad]).await;
     assert!(matches!(refused, Err(StoreError::Refused(_))), "{refused:?}");
     assert!(queue.all().await.is_empty());
 }
@@ -202,7 +202,7 @@ async fn a_job_is_not_deleted_while_others_wait_for_it() {
     assert_eq!(queue.prune(at_once, 9).await.deleted, 0);
     assert_eq!(due_children(&queue).await, std::slice::from_ref(&child));
     assert_eq!(queue.prune(at_once, 9).await.deleted, 0);
-    queue.store.cancel(&child).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &child).await.unwrap();
     assert_eq!(queue.prune(at_once, 9).await.deleted, 1);
 }
 
@@ -211,7 +211,7 @@ async fn many_children_are_released_over_several_claims() {
     let queue = Queue::fresh();
     let parent = queue.add(job("work")).await;
     let children = 1100;
-    queue.store.enqueue((0..children).map(|_| after(&[&parent])).collect()).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), (0..children).map(|_| after(&[&parent])).collect()).await.unwrap();
     end_parent(&queue, None).await;
     for _ in 0..3 {
         due_children(&queue).await;
@@ -225,7 +225,7 @@ async fn many_children_are_released_over_several_claims() {
 async fn no_type_is_exhausted_while_children_wait_for_an_update() {
     let queue = Queue::fresh();
     let parent = queue.add(job("work")).await;
-    queue.store.enqueue((0..1100).map(|_| after(&[&parent])).collect()).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), (0..1100).map(|_| after(&[&parent])).collect()).await.unwrap();
     end_parent(&queue, Some(Next::Dead)).await;
     while queue.store.claim(claim("child", 9)).await.unwrap().exhausted.is_empty() {}
     assert_eq!(queue.all().await.iter().filter(|job| job.status == Status::Cancelled).count(), 1100);
@@ -236,7 +236,7 @@ async fn a_child_that_is_cancelled_and_retried_still_waits() {
     let queue = Queue::fresh();
     let parent = queue.add(job("work")).await;
     let child = queue.add(after(&[&parent])).await;
-    queue.store.cancel(&child).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &child).await.unwrap();
     assert_eq!(retry(&queue, &child).await, Retried::From(Status::Cancelled));
     assert!(due_children(&queue).await.is_empty());
     end_parent(&queue, None).await;
@@ -252,7 +252,7 @@ async fn a_child_that_is_retried_together_with_its_parent_waits_in_either_order(
         end_parent(&queue, Some(Next::Dead)).await;
         due_children(&queue).await;
         let ids = if is_child_first { vec![child.clone(), parent] } else { vec![parent, child.clone()] };
-        let results = queue.store.retry_each(ids, policies(), DropSteps::None).await.unwrap();
+        let results = queue.store.retry_each(WriteContext::local(), ids, policies(), DropSteps::None).await.unwrap();
         assert!(matches!(results[..], [Retried::From(_), Retried::From(_)]), "{results:?}");
         assert!(due_children(&queue).await.is_empty());
         end_parent(&queue, None).await;
@@ -267,7 +267,7 @@ async fn cancelling_a_job_that_its_parent_has_cancelled_keeps_it_from_being_revi
     let child = queue.add(after(&[&parent])).await;
     end_parent(&queue, Some(Next::Dead)).await;
     due_children(&queue).await;
-    queue.store.cancel(&child).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &child).await.unwrap();
     retry(&queue, &parent).await;
     end_parent(&queue, None).await;
     assert!(due_children(&queue).await.is_empty());
@@ -322,6 +322,6 @@ async fn a_running_child_is_not_cancelled_when_its_retried_parent_dies_again() {
     end_parent(&queue, Some(Next::Dead)).await;
     due_children(&queue).await;
     assert_eq!(queue.store.relatives(&child).await.unwrap().parents[0].dependency, DependencyState::Waived);
-    queue.store.fail(receipt(&running), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&running), failure(Next::Retry(Duration::ZERO))).await.unwrap();
     assert_eq!(due_children(&queue).await, [child]);
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use jobq_queue::{
     Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, Lifetime, NewDeployment, PauseScope, Quota, Store,
-    TypeLimits, acting_for,
+    TypeLimits, WriteContext,
 };
 use tokio::task::JoinSet;
 
@@ -43,7 +43,11 @@ impl Queue {
     /// Deploys the next version of a type.
     pub(crate) async fn deploy(&self, name: &str, byte: u8) {
         let replaces = self.deployed(name).await.first().map(|newest| newest.digest);
-        let deployed = self.store.deploy(NewDeployment { replaces, ..deployment(name, byte) }).await.unwrap();
+        let deployed = self
+            .store
+            .deploy(WriteContext::local(), NewDeployment { replaces, ..deployment(name, byte) })
+            .await
+            .unwrap();
         assert_eq!(deployed, Deployed::Stored);
     }
 
@@ -66,7 +70,8 @@ async fn a_deployment_is_kept_byte_for_byte() {
     let large = NewDeployment { code: (0..=255).cycle().take(1 << 20).collect(), ..with_secrets("large", 1) };
     let empty = NewDeployment { code: Vec::new(), ..deployment("empty", 1) };
     for new in [large, empty] {
-        let deployed = acting_for("ana".into(), queue.store.deploy(new.clone())).await.unwrap();
+        let context = WriteContext { author: "ana".into(), ..WriteContext::local().clone() };
+        let deployed = queue.store.deploy(&context, new.clone()).await.unwrap();
         assert_eq!(deployed, Deployed::Stored);
 
         let version = DeployedVersion { job_type: new.job_type.clone(), number: 1, digest: new.spec.digest };
@@ -90,13 +95,13 @@ async fn a_deployment_is_kept_byte_for_byte() {
 #[test]
 async fn a_deployment_replaces_only_the_version_that_it_expects() {
     let queue = Queue::fresh();
-    assert_eq!(queue.store.deploy(replacing("work", 1, 9)).await.unwrap(), Deployed::Outdated);
+    assert_eq!(queue.store.deploy(WriteContext::local(), replacing("work", 1, 9)).await.unwrap(), Deployed::Outdated);
     queue.deploy("work", 1).await;
     queue.deploy("work", 2).await;
     let versions = queue.store.versions().await.unwrap();
 
     for outdated in [deployment("work", 9), replacing("work", 1, 9), replacing("work", 9, 9)] {
-        assert_eq!(queue.store.deploy(outdated).await.unwrap(), Deployed::Outdated);
+        assert_eq!(queue.store.deploy(WriteContext::local(), outdated).await.unwrap(), Deployed::Outdated);
     }
     assert_eq!(queue.numbers("work").await, [2, 1]);
     assert_eq!(queue.store.versions().await.unwrap(), versions);
@@ -105,7 +110,9 @@ async fn a_deployment_replaces_only_the_version_that_it_expects() {
 #[test]
 async fn the_quota_counts_types_and_not_their_versions() {
     let queue = Queue::fresh();
-    let deploy = async |new| queue.store.deploy(NewDeployment { quota: quota("acme.*", 2), ..new }).await.unwrap();
+    let deploy = async |new| {
+        queue.store.deploy(WriteContext::local(), NewDeployment { quota: quota("acme.*", 2), ..new }).await.unwrap()
+    };
     assert_eq!(deploy(deployment("acme.a", 1)).await, Deployed::Stored);
     assert_eq!(deploy(replacing("acme.a", 1, 2)).await, Deployed::Stored);
     assert_eq!(deploy(deployment("acme.b", 1)).await, Deployed::Stored);
@@ -113,7 +120,7 @@ async fn the_quota_counts_types_and_not_their_versions() {
     assert_eq!(queue.deployed("acme.c").await, []);
     assert_eq!(deploy(replacing("acme.b", 1, 2)).await, Deployed::Stored);
 
-    assert!(queue.store.undeploy(job_type("acme.a"), Digest([2; 32])).await.unwrap());
+    assert!(queue.store.undeploy(WriteContext::local(), job_type("acme.a"), Digest([2; 32])).await.unwrap());
     assert_eq!(deploy(deployment("acme.c", 1)).await, Deployed::Stored);
 }
 
@@ -125,7 +132,7 @@ async fn race(
 ) -> Vec<NewDeployment> {
     let mut calls = JoinSet::new();
     for (new, store) in deployments.zip(stores.iter().cloned().cycle()) {
-        calls.spawn(async move { (store.deploy(new.clone()).await.unwrap(), new) });
+        calls.spawn(async move { (store.deploy(WriteContext::local(), new.clone()).await.unwrap(), new) });
     }
     let mut winners = Vec::new();
     for (deployed, new) in calls.join_all().await {
@@ -182,7 +189,8 @@ async fn the_latest_ten_versions_of_a_type_are_kept() {
 #[test]
 async fn undeploying_needs_the_digest_of_the_newest_version() {
     let queue = Queue::fresh();
-    let undeploy = async |byte| queue.store.undeploy(job_type("work"), Digest([byte; 32])).await.unwrap();
+    let undeploy =
+        async |byte| queue.store.undeploy(WriteContext::local(), job_type("work"), Digest([byte; 32])).await.unwrap();
     assert!(!undeploy(1).await);
     queue.deploy("work", 1).await;
     queue.deploy("work", 2).await;
@@ -201,13 +209,13 @@ async fn undeploying_deletes_versions_and_limits_but_keeps_jobs_and_pauses() {
     let limits = TypeLimits { total: max_running(9), per_group: Quota::default() };
     for name in ["other", "work"] {
         queue.deploy(name, 7).await;
-        queue.store.set_limits(vec![(job_type(name), limits)]).await.unwrap();
+        queue.store.set_limits(WriteContext::local(), vec![(job_type(name), limits)]).await.unwrap();
     }
     queue.add(job("work")).await;
-    queue.store.pause(PauseScope::Type(job_type("work")), None, None).await.unwrap();
+    queue.store.pause(WriteContext::local(), PauseScope::Type(job_type("work")), None, None).await.unwrap();
     let jobs = queue.all().await;
 
-    assert!(queue.store.undeploy(job_type("work"), Digest([7; 32])).await.unwrap());
+    assert!(queue.store.undeploy(WriteContext::local(), job_type("work"), Digest([7; 32])).await.unwrap());
     assert_eq!(queue.all().await, jobs);
     assert_eq!(queue.store.deployed_types(pattern("*")).await.unwrap(), queue.deployed("other").await);
     let [version] = queue.store.versions().await.unwrap().try_into().unwrap();
@@ -224,7 +232,7 @@ async fn the_newest_secrets_are_those_of_the_last_version_that_has_any() {
     assert_eq!(queue.store.newest_secrets().await.unwrap(), None);
     for deployment in [with_secrets("b", 1), with_secrets("a", 2), deployment("c", 3)] {
         clock.set(clock.now().after(HOUR));
-        queue.store.deploy(deployment).await.unwrap();
+        queue.store.deploy(WriteContext::local(), deployment).await.unwrap();
     }
     let expected = (job_type("a"), with_secrets("a", 2).spec.sealed_secrets);
     assert_eq!(queue.store.newest_secrets().await.unwrap(), Some(expected));
@@ -235,6 +243,6 @@ async fn a_deployment_ends_the_lifetime_that_its_type_had_as_a_file() {
     let queue = Queue::fresh();
     let lifetime = |types| (pattern(types), Lifetime::default());
     queue.store.set_lifetimes(["*", "a", "b"].map(lifetime).into()).await.unwrap();
-    queue.store.deploy(deployment("a", 1)).await.unwrap();
+    queue.store.deploy(WriteContext::local(), deployment("a", 1)).await.unwrap();
     assert_eq!(queue.store.lifetimes().await.unwrap(), ["*", "b"].map(lifetime).into());
 }

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Cascade, Dependency, DropSteps, Due, Edit, Edited, Group, Id, NewJob, Payload, Status, Timestamp};
+use jobq_queue::{
+    Cascade, Dependency, DropSteps, Due, Edit, Edited, Group, Id, NewJob, Payload, Status, Timestamp, WriteContext,
+};
 
 use super::{DAY, HOUR, Queue, due_in, is_since, job, policies};
 
@@ -29,14 +31,14 @@ async fn a_waiting_job_takes_the_new_values_and_keeps_the_others() {
         group: Some(Group::parse("g").unwrap()),
         max_attempts: None,
     };
-    assert_eq!(queue.store.edit(&id, edit).await.unwrap(), Edited::Done);
+    assert_eq!(queue.store.edit(WriteContext::local(), &id, edit).await.unwrap(), Edited::Done);
     let mut expected = before.clone();
     (expected.payload, expected.priority, expected.scheduled_at) = (" [1] ".into(), -7, due);
     expected.timeout = Some(Duration::from_millis(1500));
     (expected.start_by, expected.group) = (Some(due.after(HOUR)), Some("g".into()));
     assert_eq!(queue.job(&id).await, expected);
     let later = Edit { due: Some(Due::At(due.after(HOUR))), max_attempts: Some(9), ..Edit::default() };
-    queue.store.edit(&id, later).await.unwrap();
+    queue.store.edit(WriteContext::local(), &id, later).await.unwrap();
     (expected.scheduled_at, expected.start_by, expected.max_attempts) =
         (due.after(HOUR), Some(due.after(2 * HOUR)), Some(9));
     assert_eq!(queue.job(&id).await, expected);
@@ -51,8 +53,8 @@ async fn a_new_time_decides_when_the_job_is_claimed() {
     let sooner = queue.add(due_in(DAY)).await;
     let later = queue.add(job("work")).await;
     let due = |delay| Edit { due: Some(Due::In(delay)), ..Edit::default() };
-    queue.store.edit(&sooner, due(Duration::ZERO)).await.unwrap();
-    queue.store.edit(&later, due(HOUR)).await.unwrap();
+    queue.store.edit(WriteContext::local(), &sooner, due(Duration::ZERO)).await.unwrap();
+    queue.store.edit(WriteContext::local(), &later, due(HOUR)).await.unwrap();
     let claimed = queue.claim(9).await;
     assert_eq!(claimed.into_iter().map(|job| job.id).collect::<Vec<_>>(), [sooner]);
 }
@@ -64,9 +66,9 @@ async fn a_job_that_waits_for_its_parents_still_does_with_a_new_time() {
     let after = vec![Dependency { parent: parent.clone(), any_end: true }];
     let child = queue.add(NewJob { after, ..due_in(DAY) }).await;
     let now = Edit { due: Some(Due::In(Duration::ZERO)), ..Edit::default() };
-    assert_eq!(queue.store.edit(&child, now).await.unwrap(), Edited::Done);
+    assert_eq!(queue.store.edit(WriteContext::local(), &child, now).await.unwrap(), Edited::Done);
     assert!(queue.claim(1).await.is_empty());
-    queue.store.cancel(&parent).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &parent).await.unwrap();
     assert_eq!(queue.claim(1).await[0].id, child);
 }
 
@@ -77,15 +79,15 @@ async fn only_waiting_jobs_can_be_edited() {
     for status in Status::ALL {
         let id = queue.in_state(status).await.id;
         let before = queue.job(&id).await;
-        let edited = queue.store.edit(&id, edit.clone()).await.unwrap();
+        let edited = queue.store.edit(WriteContext::local(), &id, edit.clone()).await.unwrap();
         if matches!(status, Status::Pending | Status::Failed) {
             assert_eq!((edited, queue.job(&id).await.priority), (Edited::Done, 1));
-            queue.store.cancel(&id).await.unwrap();
+            queue.store.cancel(WriteContext::local(), &id).await.unwrap();
         } else {
             assert_eq!((edited, queue.job(&id).await), (Edited::Forbidden(status), before));
         }
     }
-    assert_eq!(queue.store.edit(&Id::stored("nobody"), edit).await.unwrap(), Edited::NotFound);
+    assert_eq!(queue.store.edit(WriteContext::local(), &Id::stored("nobody"), edit).await.unwrap(), Edited::NotFound);
 }
 
 #[test]
@@ -93,12 +95,20 @@ async fn every_manual_change_is_recorded() {
     let queue = Queue::fresh();
     let id = queue.add(job("work")).await;
     let untouched = queue.add(job("mail")).await;
-    queue.store.cancel(&id).await.unwrap();
-    queue.store.cancel(&id).await.unwrap();
-    queue.store.retry(&id, policies(), DropSteps::None).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &id).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &id).await.unwrap();
+    queue.store.retry(WriteContext::local(), &id, policies(), DropSteps::None).await.unwrap();
     let reference = queue.job(&id).await.reference;
-    queue.store.cancel_many(vec![reference], vec![Status::Pending], Cascade::Awaited).await.unwrap();
-    queue.store.retry_many(vec![reference], vec![Status::Cancelled], policies(), DropSteps::All).await.unwrap();
+    queue
+        .store
+        .cancel_many(WriteContext::local(), vec![reference], vec![Status::Pending], Cascade::Awaited)
+        .await
+        .unwrap();
+    queue
+        .store
+        .retry_many(WriteContext::local(), vec![reference], vec![Status::Cancelled], policies(), DropSteps::All)
+        .await
+        .unwrap();
     let expected = [
         ("cancelled", "was pending"),
         ("retried", "was cancelled"),
@@ -114,7 +124,11 @@ async fn the_latest_hundred_changes_are_kept() {
     let queue = Queue::fresh();
     let id = queue.add(job("work")).await;
     for priority in 0..105 {
-        queue.store.edit(&id, Edit { priority: Some(priority), ..Edit::default() }).await.unwrap();
+        queue
+            .store
+            .edit(WriteContext::local(), &id, Edit { priority: Some(priority), ..Edit::default() })
+            .await
+            .unwrap();
     }
     let kept = actions(&queue, &id).await;
     assert_eq!((kept.len(), kept[0].1.as_str(), kept[99].1.as_str()), (100, "priority 5", "priority 104"));

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use jobq_queue::{AttemptWrite, Due, Enqueued, Id, Key, NewJob, Next, Payload, Status, StoreError, Timestamp};
+use jobq_queue::{
+    AttemptWrite, Due, Enqueued, Id, Key, NewJob, Next, Payload, Status, StoreError, Timestamp, WriteContext,
+};
 
 use super::{DAY, Queue, enqueue_concurrently, failure, is_since, job, job_type, keyed, receipt};
 
@@ -74,7 +76,7 @@ async fn results_are_in_the_order_of_the_jobs() {
     let queue = Queue::fresh();
     let jobs: Vec<NewJob> = (0..100).map(|_| job("work")).collect();
     let ids: Vec<Id> = jobs.iter().map(|job| job.id.clone()).collect();
-    let results = queue.store.enqueue(jobs).await.unwrap();
+    let results = queue.store.enqueue(WriteContext::local(), jobs).await.unwrap();
     assert_eq!(results, ids.iter().cloned().map(Enqueued::Added).collect::<Vec<_>>());
     let stored: Vec<Id> = queue.all().await.into_iter().rev().map(|job| job.id).collect();
     assert_eq!(stored, ids);
@@ -85,7 +87,7 @@ async fn all_jobs_are_added_or_none() {
     let queue = Queue::fresh();
     let watch = queue.other_jobs().await;
     let twice = job("work");
-    let refused = queue.store.enqueue(vec![job("work"), twice.clone(), twice]).await;
+    let refused = queue.store.enqueue(WriteContext::local(), vec![job("work"), twice.clone(), twice]).await;
     assert!(matches!(refused, Err(StoreError::Refused(_))), "{refused:?}");
     assert!(queue.claim(9).await.is_empty());
     watch.are_unchanged(&queue).await;
@@ -107,7 +109,8 @@ async fn a_refused_call_does_not_fail_others_in_the_same_transaction() {
 #[test]
 async fn zero_attempts_are_refused() {
     let queue = Queue::fresh();
-    let refused = queue.store.enqueue(vec![NewJob { max_attempts: Some(0), ..job("work") }]).await;
+    let refused =
+        queue.store.enqueue(WriteContext::local(), vec![NewJob { max_attempts: Some(0), ..job("work") }]).await;
     assert!(matches!(refused, Err(StoreError::Refused(_))), "{refused:?}");
 }
 
@@ -115,7 +118,8 @@ async fn zero_attempts_are_refused() {
 async fn a_key_is_held_by_one_unfinished_job() {
     let queue = Queue::fresh();
     let first = queue.add(keyed("k")).await;
-    let again = queue.store.enqueue(vec![keyed("k"), keyed("other"), keyed("other")]).await.unwrap();
+    let again =
+        queue.store.enqueue(WriteContext::local(), vec![keyed("k"), keyed("other"), keyed("other")]).await.unwrap();
     assert_eq!(again[0], Enqueued::Duplicate(first));
     assert_eq!(again[2], Enqueued::Duplicate(again[1].id().clone()));
     assert!(matches!(again[1], Enqueued::Added(_)));
@@ -142,14 +146,16 @@ async fn a_key_is_free_once_its_job_has_ended() {
         let end = receipt(&claimed);
         let recorded = match status {
             Status::Running => AttemptWrite::Done,
-            Status::Pending => queue.store.snooze(end, DAY).await.unwrap(),
+            Status::Pending => queue.store.snooze(WriteContext::local(), end, DAY).await.unwrap(),
             Status::Completed => queue.store.complete(end, String::new(), vec![]).await.unwrap(),
-            Status::Failed => queue.store.fail(end, failure(Next::Retry(DAY))).await.unwrap(),
-            Status::Dead => queue.store.fail(end, failure(Next::Dead)).await.unwrap(),
-            Status::Cancelled => queue.store.cancel(&id).await.map(|_| AttemptWrite::Done).unwrap(),
+            Status::Failed => queue.store.fail(WriteContext::local(), end, failure(Next::Retry(DAY))).await.unwrap(),
+            Status::Dead => queue.store.fail(WriteContext::local(), end, failure(Next::Dead)).await.unwrap(),
+            Status::Cancelled => {
+                queue.store.cancel(WriteContext::local(), &id).await.map(|_| AttemptWrite::Done).unwrap()
+            }
         };
         assert_eq!(recorded, AttemptWrite::Done);
-        let next = queue.store.enqueue(vec![keyed("k")]).await.unwrap().remove(0);
+        let next = queue.store.enqueue(WriteContext::local(), vec![keyed("k")]).await.unwrap().remove(0);
         assert_eq!(matches!(next, Enqueued::Added(_)), status.is_terminal(), "{status}");
         let holder = queue.store.holder(&job_type("work"), "k", None).await.unwrap().unwrap();
         assert_eq!(&holder, next.id());

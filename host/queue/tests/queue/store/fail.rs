@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{AttemptFailure, AttemptWrite, Next, Outcome, Status, Timestamp};
+use jobq_queue::{AttemptFailure, AttemptWrite, Next, Outcome, Status, Timestamp, WriteContext};
 
 use super::{DAY, Queue, failure, is_since, receipt};
 
@@ -12,7 +12,10 @@ async fn a_failed_attempt_counts_and_is_retried_later() {
     let watch = queue.other_jobs().await;
     let claimed = queue.running().await;
     let start = Timestamp::now();
-    assert_eq!(queue.store.fail(receipt(&claimed), failure(Next::Retry(DAY))).await.unwrap(), AttemptWrite::Done);
+    assert_eq!(
+        queue.store.fail(WriteContext::local(), receipt(&claimed), failure(Next::Retry(DAY))).await.unwrap(),
+        AttemptWrite::Done
+    );
     let stored = queue.job(&claimed.id).await;
     assert_eq!((stored.status, stored.attempts, stored.error.as_deref()), (Status::Failed, 1, Some("no luck")));
     assert!(is_since(stored.scheduled_at.before(DAY), start));
@@ -29,7 +32,7 @@ async fn a_final_failure_makes_a_job_dead() {
     let claimed = queue.running().await;
     let scheduled_at = queue.job(&claimed.id).await.scheduled_at;
     let start = Timestamp::now();
-    queue.store.fail(receipt(&claimed), failure(Next::Dead)).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&claimed), failure(Next::Dead)).await.unwrap();
     let stored = queue.job(&claimed.id).await;
     assert_eq!((stored.status, stored.attempts, stored.error.as_deref()), (Status::Dead, 1, Some("no luck")));
     assert!(is_since(stored.completed_at.unwrap(), start));
@@ -44,7 +47,7 @@ async fn the_attempt_has_the_outcome_and_the_error() {
         let queue = Queue::fresh();
         let claimed = queue.running().await;
         let failure = AttemptFailure { outcome, ..failure(Next::Dead) };
-        queue.store.fail(receipt(&claimed), failure).await.unwrap();
+        queue.store.fail(WriteContext::local(), receipt(&claimed), failure).await.unwrap();
         assert_eq!(queue.outcomes(&claimed.id).await, [outcome]);
     }
 }
@@ -55,7 +58,10 @@ async fn a_stale_lease_fails_nothing() {
     let stale = queue.running().await;
     queue.store.complete(receipt(&stale), String::new(), vec![]).await.unwrap();
     let before = queue.job(&stale.id).await;
-    assert_eq!(queue.store.fail(receipt(&stale), failure(Next::Dead)).await.unwrap(), AttemptWrite::LeaseLost);
+    assert_eq!(
+        queue.store.fail(WriteContext::local(), receipt(&stale), failure(Next::Dead)).await.unwrap(),
+        AttemptWrite::LeaseLost
+    );
     assert_eq!(queue.job(&stale.id).await, before);
     assert_eq!(queue.outcomes(&stale.id).await, [Outcome::Completed]);
 }
@@ -64,7 +70,7 @@ async fn a_stale_lease_fails_nothing() {
 async fn a_retry_delay_is_at_most_366_days() {
     let queue = Queue::fresh();
     let claimed = queue.running().await;
-    queue.store.fail(receipt(&claimed), failure(Next::Retry(Duration::MAX))).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&claimed), failure(Next::Retry(Duration::MAX))).await.unwrap();
     let stored = queue.job(&claimed.id).await;
     assert!(stored.scheduled_at <= Timestamp::now().after(DAY * 366));
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     AttemptFailure, Dependency, Digest, DigestPrefix, Filter, Group, Id, JobTime, Moment, NewJob, Next, Order, Payload,
-    Receipt, Search, Status, Tags, Timestamp, Waiting,
+    Receipt, Search, Status, Tags, Timestamp, Waiting, WriteContext,
 };
 
 use super::{DAY, HOUR, Queue, due_in, failure, job, keyed, receipt};
@@ -90,7 +90,7 @@ async fn a_list_by_an_indexed_tag_keeps_its_order() {
 async fn jobs_are_found_by_the_key_that_they_hold_or_held() {
     let queue = Queue::fresh();
     let ended = queue.add(keyed("k")).await;
-    queue.store.cancel(&ended).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &ended).await.unwrap();
     let holds = queue.add(keyed("k")).await;
     queue.add(keyed("other")).await;
     queue.add(job("work")).await;
@@ -108,7 +108,7 @@ async fn jobs_are_found_by_a_part_of_their_error_in_any_case() {
     for error in ["Connection refused: é", "timeout", "100%_x"] {
         let claimed = queue.running().await;
         let failure = AttemptFailure { error: error.into(), ..failure(Next::Dead) };
-        queue.store.fail(receipt(&claimed), failure).await.unwrap();
+        queue.store.fail(WriteContext::local(), receipt(&claimed), failure).await.unwrap();
         ids.push(claimed.id);
     }
     let with = |text: &str| Filter { error: Some(text.into()), ..Filter::default() };
@@ -124,7 +124,7 @@ async fn jobs_are_found_by_the_version_of_any_of_their_attempts() {
     let queue = Queue::fresh();
     let twice = queue.running().await;
     let end = |claimed, byte| Receipt { digest: Some(Digest([byte; 32])), ..receipt(claimed) };
-    queue.store.fail(end(&twice, 0xab), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    queue.store.fail(WriteContext::local(), end(&twice, 0xab), failure(Next::Retry(Duration::ZERO))).await.unwrap();
     let again = queue.claim(1).await.remove(0);
     queue.store.complete(end(&again, 0xcd), String::new(), vec![]).await.unwrap();
     let once = queue.running().await;
@@ -223,7 +223,7 @@ async fn a_search_continues_across_chunks() {
     let mut expected = Vec::new();
     for _ in 0..5 {
         expected.push(queue.add(tagged(&[("rare", "yes")])).await);
-        queue.store.enqueue((0..299).map(|_| job("work")).collect()).await.unwrap();
+        queue.store.enqueue(WriteContext::local(), (0..299).map(|_| job("work")).collect()).await.unwrap();
     }
     let filter = Filter { search: Some(Search::parse("rare=").unwrap()), ..Filter::default() };
     finds(&queue, filter, &expected.iter().collect::<Vec<_>>()).await;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Claimed, Group, NewJob, Next, Obstacle, PauseScope, Quota, Receipt};
+use jobq_queue::{Claimed, Group, NewJob, Next, Obstacle, PauseScope, Quota, Receipt, WriteContext};
 
 use super::limits::{limited, max_running, rate};
 use super::{HOUR, MayHaveMore, Queue, claim, failure, job, next_in, receipt};
@@ -13,7 +13,7 @@ fn of_group(group: &str) -> NewJob {
 
 async fn add(queue: &Queue, groups: &[(&str, usize)]) {
     let jobs = groups.iter().flat_map(|(group, count)| (0..*count).map(|_| of_group(group)));
-    queue.store.enqueue(jobs.collect()).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), jobs.collect()).await.unwrap();
 }
 
 /// The groups of claimed jobs, in order.
@@ -129,7 +129,7 @@ async fn a_group_that_is_held_delays_nobody_else() {
     assert_eq!(groups(&queue, &jobs).await, "aba");
     for (claimed, hold) in [(&jobs[0], HOUR), (&jobs[2], HOUR / 2)] {
         let receipt = Receipt { group_hold: Some(hold), ..receipt(claimed) };
-        queue.store.fail(receipt, failure(Next::Retry(Duration::ZERO))).await.unwrap();
+        queue.store.fail(WriteContext::local(), receipt, failure(Next::Retry(Duration::ZERO))).await.unwrap();
     }
     queue.add(job("work")).await;
     let claims = queue.store.claim(claim("work", 9)).await.unwrap();
@@ -142,7 +142,7 @@ async fn a_group_that_is_held_delays_nobody_else() {
     add(&queue, &[("c", 1)]).await;
     let last = queue.claim(1).await.remove(0);
     let receipt = Receipt { group_hold: Some(Duration::ZERO), ..receipt(&last) };
-    queue.store.fail(receipt, failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt, failure(Next::Retry(Duration::ZERO))).await.unwrap();
     assert_eq!(claimed(&queue, 9).await, "c", "its hold is over");
 }
 
@@ -162,7 +162,7 @@ async fn what_keeps_a_job_waiting_is_named() {
     assert_eq!(queue.claim(2).await.len(), 1);
     assert_eq!(obstacle(4).await, Some(Obstacle::TypeLimit(max_running(3), None)));
     assert_eq!(queue.store.types().await.unwrap().by_type["work"].running, 3);
-    let pause = queue.store.pause(PauseScope::AllTypes, None, None).await.unwrap();
+    let pause = queue.store.pause(WriteContext::local(), PauseScope::AllTypes, None, None).await.unwrap();
     assert_eq!(obstacle(4).await, Some(Obstacle::Paused(pause)));
 }
 
@@ -190,7 +190,7 @@ fn a_group_has_1_to_255_bytes() {
 async fn many_groups_at_their_limit_do_not_starve_one_of_lower_priority() {
     let queue = limited(Quota::default(), max_running(1)).await;
     let busy = (0..400).map(|number| NewJob { priority: 1, ..of_group(&format!("busy-{}", number / 2)) });
-    queue.store.enqueue(busy.collect()).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), busy.collect()).await.unwrap();
     assert_eq!(queue.claim(200).await.len(), 200);
     add(&queue, &[("free", 1)]).await;
     // One claim looks at a bounded number of groups, and asks for another claim if there are more.

@@ -1,6 +1,6 @@
 //! What becomes of a job's signals when its unique key passes to the next job.
 
-use jobq_queue::{Claimed, Delivery, Id, Next, Receipt, Signal, Status, WaitReply};
+use jobq_queue::{Claimed, Delivery, Id, Next, Receipt, Signal, Status, WaitReply, WriteContext};
 
 use super::awaited::spawn;
 use super::signals::{self, send};
@@ -25,7 +25,7 @@ async fn a_follow_up_with_the_key_gets_the_signals_that_the_job_has_not_read() {
             let queue = Queue::fresh();
             let holder = running_holder(&queue).await;
             send(&queue, &holder.id, "read", "0").await;
-            queue.store.wait(signals::request(&holder, "read", None)).await.unwrap();
+            queue.store.wait(WriteContext::local(), signals::request(&holder, "read", None)).await.unwrap();
             assert_eq!(queue.signal_by_key().await, (holder.id.clone(), Delivery::Delivered));
 
             let mut follow_ups = vec![job("other"), keyed("k")];
@@ -53,8 +53,10 @@ async fn a_signal_for_a_wait_that_the_holder_has_left_reaches_its_successor_howe
         assert_eq!(queue.signal_by_key().await, (holder.id.clone(), Delivery::Delivered));
         match status {
             Status::Completed => _ = queue.store.complete(receipt(&holder), String::new(), vec![]).await.unwrap(),
-            Status::Dead => _ = queue.store.fail(receipt(&holder), failure(Next::Dead)).await.unwrap(),
-            _ => _ = queue.store.cancel(&holder.id).await.unwrap(),
+            Status::Dead => {
+                _ = queue.store.fail(WriteContext::local(), receipt(&holder), failure(Next::Dead)).await.unwrap()
+            }
+            _ => _ = queue.store.cancel(WriteContext::local(), &holder.id).await.unwrap(),
         }
         assert_eq!(names_of_signals(&queue, &successor).await, ["go"], "{status}");
     }

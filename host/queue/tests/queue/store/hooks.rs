@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{HookAdvance, HookState, NewJob, Next, PendingHookEvents, Status, Tags};
+use jobq_queue::{HookAdvance, HookState, NewJob, Next, PendingHookEvents, Status, Tags, WriteContext};
 
 use super::{Queue, failure, job, receipt};
 
@@ -21,7 +21,7 @@ impl Queue {
 
     pub(super) async fn end(&self, job_type: &str, next: Next) {
         let claims = self.store.claim(super::claim(job_type, 1)).await.unwrap();
-        self.store.fail(receipt(&claims.jobs[0]), failure(next)).await.unwrap();
+        self.store.fail(WriteContext::local(), receipt(&claims.jobs[0]), failure(next)).await.unwrap();
     }
 }
 

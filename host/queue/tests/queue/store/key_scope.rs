@@ -1,6 +1,6 @@
 //! Unique keys belong to their job type, and schedules don't use them.
 
-use jobq_queue::{Dependency, DropSteps, Enqueued, Filter, Id, NewJob, OnDuplicate, Retried, Status};
+use jobq_queue::{Dependency, DropSteps, Enqueued, Filter, Id, NewJob, OnDuplicate, Retried, Status, WriteContext};
 
 use super::schedules::spec;
 use super::{HOUR, Queue, enqueue_concurrently, job, job_type, keyed, policies, receipt};
@@ -16,7 +16,7 @@ fn nightly() -> NewJob {
 }
 
 async fn retry(queue: &Queue, id: &Id) -> Retried {
-    queue.store.retry(id, policies(), DropSteps::All).await.unwrap()
+    queue.store.retry(WriteContext::local(), id, policies(), DropSteps::All).await.unwrap()
 }
 
 #[test]
@@ -29,7 +29,7 @@ async fn a_job_neither_replaces_nor_blocks_one_of_another_type() {
     let work = jobs[0].id.clone();
     let mail = jobs[1].id.clone();
     assert_eq!(
-        queue.store.enqueue(jobs).await.unwrap(),
+        queue.store.enqueue(WriteContext::local(), jobs).await.unwrap(),
         [
             Enqueued::Added(work.clone()),
             Enqueued::Added(mail),
@@ -61,7 +61,7 @@ async fn another_type_blocks_neither_a_retry_nor_the_return_of_a_dependent() {
     let parent = queue.add(of_type("work")).await;
     let after = vec![Dependency { parent: parent.clone(), any_end: false }];
     let child = queue.add(NewJob { after, ..of_type("mail") }).await;
-    queue.store.cancel(&parent).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &parent).await.unwrap();
     // A claim updates the children of parents that have changed.
     queue.claim(1).await;
     assert_eq!(queue.job(&child).await.status, Status::Cancelled);
@@ -79,9 +79,9 @@ async fn an_exclusive_schedule_has_one_unfinished_job() {
     for result in enqueue_concurrently(&queue, (0..5).map(|_| nightly())).await {
         assert_eq!(result.unwrap(), [Enqueued::Duplicate(first.clone())]);
     }
-    queue.store.cancel(&first).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &first).await.unwrap();
     let second = queue.add(nightly()).await;
     assert_eq!(retry(&queue, &first).await, Retried::KeyTaken(second.clone()));
-    queue.store.cancel(&second).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &second).await.unwrap();
     assert_eq!(retry(&queue, &first).await, Retried::From(Status::Cancelled));
 }

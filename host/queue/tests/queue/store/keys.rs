@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     CancelledBy, Claimed, Delivery, Dependency, DropSteps, Enqueued, Filter, Id, Key, NewJob, Next, OnDuplicate,
-    Recipient, Retention, Retried, Signal, Status,
+    Recipient, Retention, Retried, Signal, Status, WriteContext,
 };
 
 use super::{DAY, HOUR, Queue, failure, job, job_type, keyed, policies, receipt, signals};
@@ -20,11 +20,15 @@ impl Queue {
 
     pub(crate) async fn signal_by_key(&self) -> (Id, Delivery) {
         let recipient = Recipient::Key(job_type("work"), Key::parse("k").unwrap());
-        self.store.signal(recipient, Signal::new("go".into(), "1".into()).unwrap()).await.unwrap().unwrap()
+        self.store
+            .signal(WriteContext::local(), recipient, Signal::new("go".into(), "1".into()).unwrap())
+            .await
+            .unwrap()
+            .unwrap()
     }
 
     async fn enqueue_key(&self) -> Enqueued {
-        self.store.enqueue(vec![keyed("k")]).await.unwrap().remove(0)
+        self.store.enqueue(WriteContext::local(), vec![keyed("k")]).await.unwrap().remove(0)
     }
 
     /// Completes a job that then holds the key `k` for an hour.
@@ -42,12 +46,12 @@ async fn a_signal_by_key_goes_to_the_waiting_holder_or_is_refused() {
     let (holder, successor) = queue.replaced_while_running(keyed("k")).await;
     assert_eq!(queue.signal_by_key().await, (holder.id.clone(), Delivery::Ambiguous));
 
-    queue.store.wait(signals::request(&holder, "go", None)).await.unwrap();
-    queue.store.snooze(receipt(&holder), DAY).await.unwrap();
+    queue.store.wait(WriteContext::local(), signals::request(&holder, "go", None)).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(&holder), DAY).await.unwrap();
     assert_eq!(queue.signal_by_key().await, (holder.id.clone(), Delivery::Delivered));
     assert_eq!(queue.signal_by_key().await, (holder.id.clone(), Delivery::Ambiguous), "the holder has its signal");
     let [woken] = &queue.claim(9).await[..] else { panic!("only the holder runs") };
-    queue.store.wait(signals::request(woken, "go", None)).await.unwrap();
+    queue.store.wait(WriteContext::local(), signals::request(woken, "go", None)).await.unwrap();
     assert_eq!(queue.signal_by_key().await, (holder.id, Delivery::Ambiguous));
 
     queue.store.complete(receipt(woken), String::new(), vec![]).await.unwrap();
@@ -59,7 +63,7 @@ async fn a_signal_by_key_is_ambiguous_once_the_wait_of_the_holder_has_timed_out(
     let (queue, clock) = Queue::with_clock();
     let (holder, _) = queue.replaced_while_running(keyed("k")).await;
     signals::wait(&queue, &holder, Some(HOUR)).await;
-    queue.store.snooze(receipt(&holder), HOUR).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(&holder), HOUR).await.unwrap();
     clock.set(clock.now().after(HOUR));
     assert_eq!(queue.signal_by_key().await, (holder.id, Delivery::Ambiguous));
 }
@@ -81,10 +85,11 @@ async fn the_holder_keeps_its_key_if_its_successor_is_cancelled_or_deleted() {
         let (holder, successor) = queue.replaced_while_running(keyed("k")).await;
         if is_deleted {
             let successor = queue.job(&successor).await.reference;
-            queue.store.delete_many(vec![successor], vec![Status::Pending]).await.unwrap();
+            queue.store.delete_many(WriteContext::local(), vec![successor], vec![Status::Pending]).await.unwrap();
         } else {
-            queue.store.cancel(&successor).await.unwrap();
-            let retried = queue.store.retry(&successor, policies(), DropSteps::None).await.unwrap();
+            queue.store.cancel(WriteContext::local(), &successor).await.unwrap();
+            let retried =
+                queue.store.retry(WriteContext::local(), &successor, policies(), DropSteps::None).await.unwrap();
             assert_eq!(retried, Retried::KeyTaken(holder.id.clone()));
         }
         assert_eq!(queue.enqueue_key().await, Enqueued::Duplicate(holder.id));
@@ -98,8 +103,10 @@ async fn the_successor_holds_the_key_as_soon_as_the_holder_has_finished() {
         let (holder, successor) = queue.replaced_while_running(NewJob { unique_for: Some(HOUR), ..keyed("k") }).await;
         match status {
             Status::Completed => _ = queue.store.complete(receipt(&holder), String::new(), vec![]).await.unwrap(),
-            Status::Dead => _ = queue.store.fail(receipt(&holder), failure(Next::Dead)).await.unwrap(),
-            _ => _ = queue.store.cancel(&holder.id).await.unwrap(),
+            Status::Dead => {
+                _ = queue.store.fail(WriteContext::local(), receipt(&holder), failure(Next::Dead)).await.unwrap()
+            }
+            _ => _ = queue.store.cancel(WriteContext::local(), &holder.id).await.unwrap(),
         }
         assert_eq!(queue.enqueue_key().await, Enqueued::Duplicate(successor.clone()), "{status}");
         assert_eq!(queue.claim(9).await[0].id, successor);
@@ -112,14 +119,14 @@ async fn a_completed_holder_prevents_a_retry_and_a_revival() {
     let parent = queue.add(job("parent")).await;
     let after = vec![Dependency { parent: parent.clone(), any_end: false }];
     let child = queue.add(NewJob { after, ..keyed("k") }).await;
-    queue.store.cancel(&parent).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &parent).await.unwrap();
     queue.claim(9).await;
     let holder = queue.completed_holder().await;
 
-    queue.store.retry(&parent, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &parent, policies(), DropSteps::None).await.unwrap();
     queue.claim(9).await;
     assert_eq!(queue.job(&child).await.cancelled_by, Some(CancelledBy::Replacement));
-    let retry = async || queue.store.retry(&child, policies(), DropSteps::None).await.unwrap();
+    let retry = async || queue.store.retry(WriteContext::local(), &child, policies(), DropSteps::None).await.unwrap();
     assert_eq!(retry().await, Retried::KeyTaken(holder));
     clock.set(clock.now().after(HOUR));
     assert_eq!(retry().await, Retried::From(Status::Cancelled));

@@ -1,6 +1,6 @@
 //! Looking up whether a lease is still held, or how it ended.
 
-use jobq_queue::{AttemptRules, HeldJob, JobType, Lease, LeaseState, NewJob, Outcome, Progress, Status};
+use jobq_queue::{AttemptRules, HeldJob, JobType, Lease, LeaseState, NewJob, Outcome, Progress, Status, WriteContext};
 
 use super::{HOUR, Queue, claim, job, line, receipt, tester};
 
@@ -10,7 +10,11 @@ async fn a_lease_that_holds_names_its_job_and_attempt() {
     let id = queue.add(NewJob { timeout: Some(HOUR), max_attempts: Some(7), ..job("work") }).await;
     let claimed = queue.claim(1).await.remove(0);
     let lines = vec![line("short"), line("twenty bytes with é")];
-    queue.store.save_progress(vec![Progress { lease: claimed.lease.clone(), lines, progress: None }]).await.unwrap();
+    queue
+        .store
+        .save_progress(WriteContext::local(), vec![Progress { lease: claimed.lease.clone(), lines, progress: None }])
+        .await
+        .unwrap();
     let stored = queue.job(&id).await;
     let expected = HeldJob {
         id,

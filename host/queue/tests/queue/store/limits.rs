@@ -4,7 +4,7 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{Claim, Next, Quota, Rate, Status, TypeLimits, Want};
+use jobq_queue::{Claim, Next, Quota, Rate, Status, TypeLimits, Want, WriteContext};
 
 use super::{
     DAY, EXPIRED, HOUR, MayHaveMore, Queue, VOID_LEASE, claim, failure, job, job_type, next_in, receipt, want,
@@ -21,12 +21,16 @@ pub(crate) fn rate(starts: u32, period: Duration, burst: u32) -> Quota {
 
 pub(super) async fn limited(total: Quota, per_group: Quota) -> Queue {
     let queue = Queue::fresh();
-    queue.store.set_limits(vec![(job_type("work"), TypeLimits { total, per_group })]).await.unwrap();
+    queue
+        .store
+        .set_limits(WriteContext::local(), vec![(job_type("work"), TypeLimits { total, per_group })])
+        .await
+        .unwrap();
     queue
 }
 
 async fn add(queue: &Queue, count: usize) {
-    queue.store.enqueue((0..count).map(|_| job("work")).collect()).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), (0..count).map(|_| job("work")).collect()).await.unwrap();
 }
 
 #[test]
@@ -39,12 +43,12 @@ async fn no_more_jobs_run_than_allowed_until_one_ends() {
     assert!(queue.claim(9).await.is_empty());
     let ends = [
         queue.store.complete(receipt(&claims.jobs[0]), "done".into(), vec![]).await,
-        queue.store.fail(receipt(&claims.jobs[1]), failure(Next::Retry(DAY))).await,
+        queue.store.fail(WriteContext::local(), receipt(&claims.jobs[1]), failure(Next::Retry(DAY))).await,
     ];
     assert!(ends.iter().all(Result::is_ok));
     let third = queue.claim(1).await;
     assert_eq!((third.len(), queue.claim(9).await.len()), (1, 1));
-    queue.store.cancel(&third[0].id).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &third[0].id).await.unwrap();
     assert_eq!(queue.claim(9).await.len(), 1, "the last one");
 }
 
@@ -106,13 +110,13 @@ async fn lowering_a_limit_starves_new_claims_and_stops_nothing() {
     add(&queue, 9).await;
     let running = queue.claim(9).await;
     let limits = |total| vec![(job_type("work"), TypeLimits { total, ..TypeLimits::default() })];
-    queue.store.set_limits(limits(max_running(1))).await.unwrap();
+    queue.store.set_limits(WriteContext::local(), limits(max_running(1))).await.unwrap();
     for (number, claimed) in running.iter().enumerate() {
         assert_eq!(queue.job(&claimed.id).await.status, Status::Running);
         queue.store.complete(receipt(claimed), "done".into(), vec![]).await.unwrap();
         assert_eq!(queue.claim(9).await.len(), usize::from(number == 2));
     }
-    queue.store.set_limits(limits(Quota::default())).await.unwrap();
+    queue.store.set_limits(WriteContext::local(), limits(Quota::default())).await.unwrap();
     assert_eq!(queue.store.types().await.unwrap(), Default::default());
     assert_eq!(queue.claim(9).await.len(), 5);
 }
@@ -160,7 +164,11 @@ async fn eight_claimers_never_exceed_a_limit() {
 #[test]
 async fn a_raised_rate_applies_at_once() {
     let (queue, clock) = Queue::with_clock();
-    let set = |total| queue.store.set_limits(vec![(job_type("work"), TypeLimits { total, ..TypeLimits::default() })]);
+    let set = |total| {
+        queue
+            .store
+            .set_limits(WriteContext::local(), vec![(job_type("work"), TypeLimits { total, ..TypeLimits::default() })])
+    };
     set(rate(5, DAY, 5)).await.unwrap();
     add(&queue, 9).await;
     assert_eq!(queue.claim(9).await.len(), 5);
@@ -173,7 +181,7 @@ async fn a_raised_rate_applies_at_once() {
 async fn setting_the_clock_back_does_not_stall_a_rate() {
     let (queue, clock) = Queue::with_clock();
     let limits = TypeLimits { total: rate(1, HOUR, 1), ..TypeLimits::default() };
-    queue.store.set_limits(vec![(job_type("work"), limits)]).await.unwrap();
+    queue.store.set_limits(WriteContext::local(), vec![(job_type("work"), limits)]).await.unwrap();
     add(&queue, 1).await;
     assert_eq!(queue.claim(9).await.len(), 1);
     clock.set(clock.now().before(DAY));
@@ -186,7 +194,11 @@ async fn setting_the_clock_back_does_not_stall_a_rate() {
 #[test]
 async fn setting_the_clock_back_does_not_restore_an_earlier_rate() {
     let (queue, clock) = Queue::with_clock();
-    let set = |total| queue.store.set_limits(vec![(job_type("work"), TypeLimits { total, ..TypeLimits::default() })]);
+    let set = |total| {
+        queue
+            .store
+            .set_limits(WriteContext::local(), vec![(job_type("work"), TypeLimits { total, ..TypeLimits::default() })])
+    };
     set(rate(1, DAY, 1)).await.unwrap();
     add(&queue, 2).await;
     assert_eq!(queue.claim(9).await.len(), 1);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{LongPoll, Status};
+use jobq_queue::{LongPoll, Status, WriteContext};
 use tokio::time::timeout;
 
 use super::{Queue, claim, job};
@@ -60,6 +60,6 @@ async fn writes_that_add_no_job_do_not_run_it() {
     let id = queue.add(job("work")).await;
     let (long_poll, reply_rx) = LongPoll::new(claim("work", 1));
     queue.store.start_long_poll(long_poll);
-    queue.store.cancel(&id).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &id).await.unwrap();
     assert!(timeout(Duration::from_millis(20), reply_rx).await.is_err());
 }

@@ -75,6 +75,7 @@ use jobq_queue::{
     AttemptFailure, AttemptRecord, AttemptWrite, Backoff, Claim, Claimed, Claims, Digest, Due, Enqueued, Filter, Id,
     Job, JobRef, JobType, Key, LogCursor, LogLine, LogSource, ManualClock, NewJob, Next, Outcome, Payload, Receipt,
     RetryPolicies, RetryPolicy, Status, Store, StoreError, TableName, Timestamp, TypeRules, Want, WorkerName,
+    WriteContext,
 };
 
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);
@@ -136,7 +137,7 @@ impl Queue {
 
     /// Enqueues one job.
     pub(crate) async fn add(&self, job: NewJob) -> Id {
-        match self.store.enqueue(vec![job]).await.unwrap().remove(0) {
+        match self.store.enqueue(WriteContext::local(), vec![job]).await.unwrap().remove(0) {
             Enqueued::Added(id) => id,
             Enqueued::Duplicate(id) | Enqueued::Replaced(id) => panic!("its key is held by {id}"),
         }
@@ -160,7 +161,7 @@ impl Queue {
     /// A reference that no job of this queue has.
     pub(crate) async fn no_job(&self) -> JobRef {
         let elsewhere = Self::fresh();
-        elsewhere.store.enqueue((0..999).map(|_| job("work")).collect()).await.unwrap();
+        elsewhere.store.enqueue(WriteContext::local(), (0..999).map(|_| job("work")).collect()).await.unwrap();
         elsewhere.all().await[0].reference
     }
 
@@ -187,10 +188,12 @@ impl Queue {
             Status::Pending => self.store.requeue(end).await.unwrap(),
             Status::Running => AttemptWrite::Done,
             Status::Completed => self.store.complete(end, "done".into(), vec![]).await.unwrap(),
-            Status::Failed => self.store.fail(end, failure(Next::Retry(Duration::ZERO))).await.unwrap(),
-            Status::Dead => self.store.fail(end, failure(Next::Dead)).await.unwrap(),
+            Status::Failed => {
+                self.store.fail(WriteContext::local(), end, failure(Next::Retry(Duration::ZERO))).await.unwrap()
+            }
+            Status::Dead => self.store.fail(WriteContext::local(), end, failure(Next::Dead)).await.unwrap(),
             Status::Cancelled => {
-                self.store.cancel(&id).await.unwrap();
+                self.store.cancel(WriteContext::local(), &id).await.unwrap();
                 AttemptWrite::Done
             }
         };
@@ -290,7 +293,7 @@ pub(crate) async fn enqueue_concurrently(
 ) -> Vec<Result<Vec<Enqueued>, StoreError>> {
     let enqueue = |job| {
         let store = Arc::clone(&queue.store);
-        tokio::spawn(async move { store.enqueue(vec![job]).await })
+        tokio::spawn(async move { store.enqueue(WriteContext::local(), vec![job]).await })
     };
     let mut results = Vec::new();
     for call in jobs.map(enqueue).collect::<Vec<_>>() {

@@ -1,6 +1,6 @@
 //! Where jobs come from, and who ran their attempts.
 
-use jobq_queue::{Filter, Id, JobLink, NewJob, OnDuplicate, ScheduleSpec, Status, StepFinish};
+use jobq_queue::{Filter, Id, JobLink, NewJob, OnDuplicate, ScheduleSpec, Status, StepFinish, WriteContext};
 
 use super::schedules::spec;
 use super::steps::begin;
@@ -22,13 +22,13 @@ async fn follow_ups_link_to_the_job_that_added_them() {
     let lease = parent.lease.clone();
     let name = "a".to_owned();
     let step = StepFinish { lease, name, value: Vec::new(), follow_ups: vec![early], holders: Vec::new() };
-    queue.store.finish_step(step).await.unwrap();
+    queue.store.finish_step(WriteContext::local(), step).await.unwrap();
     let replacement = NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, ..keyed("taken") };
     queue.store.complete(receipt(&parent), "1".into(), vec![late, replacement]).await.unwrap();
 
     assert_eq!(ids(queue.store.relatives(&parent.id).await.unwrap().follow_ups), expected);
     assert_eq!(queue.job(&holder).await.enqueued_by, None, "the holder of a key isn't a follow-up");
-    queue.store.delete_many(vec![parent.lease.job], vec![Status::Completed]).await.unwrap();
+    queue.store.delete_many(WriteContext::local(), vec![parent.lease.job], vec![Status::Completed]).await.unwrap();
     let filter = Filter { enqueued_by: Some(parent.id.clone()), ..Filter::default() };
     let listed = queue.store.summaries(filter).await.unwrap().jobs;
     assert_eq!(listed.iter().map(|job| &job.id).rev().collect::<Vec<_>>(), expected.each_ref());

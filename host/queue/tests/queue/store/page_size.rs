@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jobq_queue::model::page_size::{HISTORY_BYTES, JOB_BYTES, LOG_LINES};
-use jobq_queue::{AttemptFailure, AttemptRecord, Filter, Id, LogCursor, NewJob, Next, Payload, Receipt};
+use jobq_queue::{AttemptFailure, AttemptRecord, Filter, Id, LogCursor, NewJob, Next, Payload, Receipt, WriteContext};
 
 use super::{Queue, failure, job, line, receipt};
 
@@ -11,7 +11,11 @@ use super::{Queue, failure, job, line, receipt};
 async fn log_in_new_attempt(queue: &Queue, messages: &[String]) {
     let claimed = queue.claim(1).await.remove(0);
     let lines = messages.iter().map(|message| line(message)).collect();
-    queue.store.fail(Receipt { lines, ..receipt(&claimed) }, failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    queue
+        .store
+        .fail(WriteContext::local(), Receipt { lines, ..receipt(&claimed) }, failure(Next::Retry(Duration::ZERO)))
+        .await
+        .unwrap();
 }
 
 /// Returns the messages of each page from `cursor` on.
@@ -69,7 +73,7 @@ async fn a_page_of_attempts_is_limited_by_the_size_of_their_errors() {
     for error in &errors {
         let claimed = queue.claim(1).await.remove(0);
         let failure = AttemptFailure { error: error.clone(), ..failure(Next::Retry(Duration::ZERO)) };
-        queue.store.fail(receipt(&claimed), failure).await.unwrap();
+        queue.store.fail(WriteContext::local(), receipt(&claimed), failure).await.unwrap();
     }
     let (_, first) = queue.store.history(&id).await.unwrap().unwrap();
     let second = queue.store.attempt_page(&id, first.next).await.unwrap();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Id, Lifetime, LogCursor, NewJob, Pruned, Retention, RetentionByType, Status};
+use jobq_queue::{Id, Lifetime, LogCursor, NewJob, Pruned, Retention, RetentionByType, Status, WriteContext};
 
 use super::type_patterns::pattern;
 use super::{HOUR, Queue, job, receipt};
@@ -94,7 +94,7 @@ async fn the_oldest_are_deleted_first_in_small_batches() {
     let queue = Queue::fresh();
     let jobs: Vec<NewJob> = (0..5).map(|_| job("work")).collect();
     let ids: Vec<Id> = jobs.iter().map(|job| job.id.clone()).collect();
-    queue.store.enqueue(jobs).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), jobs).await.unwrap();
     for claimed in queue.claim(5).await {
         queue.store.complete(receipt(&claimed), String::new(), vec![]).await.unwrap();
     }

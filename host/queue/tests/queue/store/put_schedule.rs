@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use jobq_queue::{Daemon, NewSchedule, Schedule, ScheduleRefusal, ScheduleSpec, Store, TypeSet, WorkerName};
+use jobq_queue::{
+    Daemon, NewSchedule, Schedule, ScheduleRefusal, ScheduleSpec, Store, TypeSet, WorkerName, WriteContext,
+};
 use tokio::task::JoinSet;
 
 use super::Queue;
@@ -21,7 +23,7 @@ fn only(text: &str) -> Option<TypeSet> {
 
 impl Queue {
     async fn put(&self, new: NewSchedule) -> Result<bool, ScheduleRefusal> {
-        self.store.put_schedule(new).await.unwrap()
+        self.store.put_schedule(WriteContext::local(), new).await.unwrap()
     }
 
     async fn schedule(&self, name: &str) -> Schedule {
@@ -114,7 +116,7 @@ async fn race(
 ) -> usize {
     let mut calls = JoinSet::new();
     for (new, store) in schedules.zip(stores.iter().cloned().cycle()) {
-        calls.spawn(async move { store.put_schedule(new).await.unwrap() });
+        calls.spawn(async move { store.put_schedule(WriteContext::local(), new).await.unwrap() });
     }
     calls.join_all().await.into_iter().filter(|result| *result != Err(refusal)).count()
 }

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Claimed, Due, Edit, Id, Key, NewJob, OnDuplicate, Status, StepWait, WaitCondition, WaitReply};
+use jobq_queue::{
+    Claimed, Due, Edit, Id, Key, NewJob, OnDuplicate, Status, StepWait, WaitCondition, WaitReply, WriteContext,
+};
 
 use super::awaited::{claim_children, complete, spawn};
 use super::signals::{first_of, send};
@@ -23,19 +25,19 @@ fn jobs(name: &'static str, ids: &[Id]) -> (&'static str, WaitCondition) {
 }
 
 async fn delay(queue: &Queue, job: &Claimed, waits: &Waits) -> Duration {
-    match queue.store.wait(first_of(job, waits.clone())).await.unwrap() {
+    match queue.store.wait(WriteContext::local(), first_of(job, waits.clone())).await.unwrap() {
         WaitReply::Suspend(delay) => delay,
         reply => panic!("{reply:?}"),
     }
 }
 
 async fn suspend(queue: &Queue, job: &Claimed, waits: &Waits) {
-    queue.store.snooze(receipt(job), delay(queue, job, waits).await).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(job), delay(queue, job, waits).await).await.unwrap();
     assert!(queue.claim(1).await.is_empty(), "the job isn't suspended");
 }
 
 async fn winner(queue: &Queue, job: &Claimed, waits: &Waits) -> &'static str {
-    match queue.store.wait(first_of(job, waits.clone())).await.unwrap() {
+    match queue.store.wait(WriteContext::local(), first_of(job, waits.clone())).await.unwrap() {
         WaitReply::Done(index, _) => waits[index].0,
         reply => panic!("{reply:?}"),
     }
@@ -110,7 +112,7 @@ async fn the_last_job_of_any_wait_wakes_the_job_even_if_waits_share_jobs() {
     let delay = delay(&queue, &second, &waits[..2].to_vec()).await;
     complete(&queue, &children[1], "1").await;
     assert!(queue.claim(1).await.is_empty());
-    queue.store.snooze(receipt(&second), delay).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(&second), delay).await.unwrap();
     assert_eq!(winner(&queue, &woken(&queue).await, &waits[..2].to_vec()).await, "left");
 }
 
@@ -120,7 +122,7 @@ async fn cancelling_a_job_cancels_the_jobs_of_its_race() {
     let parent = queue.running().await;
     let ids = spawn(&queue, &parent, vec![job("child")]).await;
     suspend(&queue, &parent, &vec![jobs("join", &ids), signal("stop")]).await;
-    queue.store.cancel(&parent.id).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &parent.id).await.unwrap();
     assert_eq!(queue.job(&ids[0]).await.status, Status::Cancelled);
 }
 
@@ -133,8 +135,8 @@ async fn replacing_a_job_of_a_race_wakes_its_creator() {
     let waits = vec![jobs("join", &ids), signal("stop")];
     suspend(&queue, &parent, &waits).await;
     let successor = NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, ..child() };
-    queue.store.enqueue(vec![successor]).await.unwrap();
-    let reply = queue.store.wait(first_of(&woken(&queue).await, waits)).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), vec![successor]).await.unwrap();
+    let reply = queue.store.wait(WriteContext::local(), first_of(&woken(&queue).await, waits)).await.unwrap();
     assert!(matches!(reply, WaitReply::Refused(_)), "{reply:?}");
 }
 
@@ -143,7 +145,7 @@ async fn a_wait_that_was_only_polled_starts_its_time_but_wakes_nothing() {
     let (queue, clock) = Queue::with_clock();
     let first = queue.running().await;
     let polled = first_of(&first, vec![signal("dropped"), sleep("nap", HOUR)]);
-    queue.store.wait(StepWait { suspends: false, ..polled }).await.unwrap();
+    queue.store.wait(WriteContext::local(), StepWait { suspends: false, ..polled }).await.unwrap();
     clock.set(clock.now().after(Duration::from_secs(1)));
     let waits = vec![sleep("nap", HOUR)];
     assert_eq!(delay(&queue, &first, &waits).await, HOUR - Duration::from_secs(1));
@@ -158,7 +160,11 @@ async fn a_new_due_time_ends_only_the_next_sleep() {
     let first = queue.running().await;
     let waits = vec![sleep("late", 14 * DAY), sleep("next", DAY)];
     suspend(&queue, &first, &waits).await;
-    queue.store.edit(&first.id, Edit { due: Some(Due::In(Duration::ZERO)), ..Edit::default() }).await.unwrap();
+    queue
+        .store
+        .edit(WriteContext::local(), &first.id, Edit { due: Some(Due::In(Duration::ZERO)), ..Edit::default() })
+        .await
+        .unwrap();
     let second = woken(&queue).await;
     assert_eq!(winner(&queue, &second, &waits).await, "next");
     assert_eq!(delay(&queue, &second, &waits[..1].to_vec()).await, 14 * DAY);
@@ -172,6 +178,10 @@ async fn a_new_due_time_passes_over_a_sleep_that_began_before_another() {
     clock.set(clock.now().after(Duration::from_secs(1)));
     let waits = vec![sleep("loser", DAY), sleep("cool-off", 14 * DAY)];
     suspend(&queue, &first, &waits).await;
-    queue.store.edit(&first.id, Edit { due: Some(Due::In(Duration::ZERO)), ..Edit::default() }).await.unwrap();
+    queue
+        .store
+        .edit(WriteContext::local(), &first.id, Edit { due: Some(Due::In(Duration::ZERO)), ..Edit::default() })
+        .await
+        .unwrap();
     assert_eq!(winner(&queue, &woken(&queue).await, &waits).await, "cool-off");
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     AttemptFailure, AttemptPage, Counts, Due, Filter, Id, Job, JobSummary, LogCursor, NewJob, Next, Order, Outlook,
-    Overview, Resolved, Status, Timestamp, TypeOverview,
+    Overview, Resolved, Status, Timestamp, TypeOverview, WriteContext,
 };
 
 use super::{HOUR, Queue, claim, due_in, failure, is_since, job, job_type, keyed, receipt, tester};
@@ -35,7 +35,11 @@ async fn only_a_running_job_counts_as_running() {
 async fn a_prefix_of_an_id_finds_the_only_match() {
     let queue = Queue::fresh();
     let ids = ["abcdef-1", "abcdef-22", "abcdef-2", "abcdeg", "Abcdef", "äöüäöü-x"].map(|id| Id::parse(id).unwrap());
-    queue.store.enqueue(ids.iter().map(|id| NewJob { id: id.clone(), ..job("work") }).collect()).await.unwrap();
+    queue
+        .store
+        .enqueue(WriteContext::local(), ids.iter().map(|id| NewJob { id: id.clone(), ..job("work") }).collect())
+        .await
+        .unwrap();
     let resolve = async |text: &str| queue.store.resolve(&Id::parse(text).unwrap()).await.unwrap();
     let found = |at: usize| Resolved::Job(ids[at].clone());
     for (text, expected) in [
@@ -55,7 +59,10 @@ async fn a_prefix_of_an_id_finds_the_only_match() {
     }
     queue
         .store
-        .enqueue((0..20).map(|n| NewJob { id: Id::stored(&format!("many-{n:04}")), ..job("work") }).collect())
+        .enqueue(
+            WriteContext::local(),
+            (0..20).map(|n| NewJob { id: Id::stored(&format!("many-{n:04}")), ..job("work") }).collect(),
+        )
         .await
         .unwrap();
     let Resolved::Ambiguous(first) = resolve("many-00").await else { panic!("it is ambiguous") };
@@ -78,7 +85,7 @@ async fn a_list_is_newest_first_and_limited() {
     let queue = Queue::fresh();
     let jobs: Vec<NewJob> = (0..5).map(|_| job("work")).collect();
     let newest: Vec<Id> = jobs.iter().rev().take(3).map(|job| job.id.clone()).collect();
-    queue.store.enqueue(jobs).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), jobs).await.unwrap();
     let filter = Filter { limit: 3, ..Filter::default() };
     let listed = queue.store.list(filter.clone()).await.unwrap().jobs;
     assert_eq!(listed.iter().map(|job| job.id.clone()).collect::<Vec<_>>(), newest);
@@ -167,7 +174,7 @@ async fn a_summary_has_only_the_beginning_of_an_error() {
     let queue = Queue::fresh();
     let claimed = queue.running().await;
     let failure = AttemptFailure { error: "ä".repeat(JobSummary::MAX_ERROR + 1), ..failure(Next::Dead) };
-    queue.store.fail(receipt(&claimed), failure).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&claimed), failure).await.unwrap();
     let summary = queue.store.summaries(Filter::default()).await.unwrap().jobs.remove(0);
     assert_eq!(summary.error, Some("ä".repeat(JobSummary::MAX_ERROR)));
     assert_eq!(summary.payload, "");

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     AttemptWrite, Backoff, Claim, Claimed, DropSteps, Id, NewJob, Next, Outcome, OutcomePolicy, Rescued, RetryPolicy,
-    Status, Timestamp, TypeRules, WorkerName,
+    Status, Timestamp, TypeRules, WorkerName, WriteContext,
 };
 
 use super::{DAY, EXPIRED, Queue, VOID_LEASE, claim, claim_under, failure, is_since, job, policies, receipt, tester};
@@ -138,7 +138,7 @@ async fn the_policy_for_lost_attempts_counts_only_those() {
         let before = Timestamp::now();
         assert_eq!(queue.rescue(9).await[0].status, status);
         assert_eq!(queue.job(&id).await.scheduled_at >= before.after(DAY), waits);
-        queue.store.retry(&id, policies(), DropSteps::None).await.unwrap();
+        queue.store.retry(WriteContext::local(), &id, policies(), DropSteps::None).await.unwrap();
     }
     assert_eq!(queue.outcomes(&id).await, [Outcome::Failed, Outcome::Lost, Outcome::Lost]);
 }
@@ -194,7 +194,7 @@ async fn a_start_note_does_not_apply_to_the_next_attempt() {
     let first = queue.running().await;
     queue.store.started(&first.lease);
     let again = failure(Next::Retry(Duration::ZERO));
-    assert_eq!(queue.store.fail(receipt(&first), again).await.unwrap(), AttemptWrite::Done);
+    assert_eq!(queue.store.fail(WriteContext::local(), receipt(&first), again).await.unwrap(), AttemptWrite::Done);
     queue.store.ended(&first.lease);
     let claim = Claim { lease: VOID_LEASE, ..claim("work", 1) };
     queue.store.claim(claim).await.unwrap();

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jobq_queue::{DropSteps, Id, NewJob, Next, Retried, RetryPolicies, RetryPolicy, Status, Timestamp};
+use jobq_queue::{DropSteps, Id, NewJob, Next, Retried, RetryPolicies, RetryPolicy, Status, Timestamp, WriteContext};
 
 use super::{Queue, failure, is_since, job, job_type, keyed, policies, receipt};
 
@@ -15,7 +15,10 @@ async fn failed_dead_and_cancelled_jobs_can_be_retried() {
         let before = queue.job(&id).await;
         let outcomes = queue.outcomes(&id).await;
         let start = Timestamp::now();
-        assert_eq!(queue.store.retry(&id, policies(), DropSteps::None).await.unwrap(), Retried::From(status));
+        assert_eq!(
+            queue.store.retry(WriteContext::local(), &id, policies(), DropSteps::None).await.unwrap(),
+            Retried::From(status)
+        );
         let stored = queue.job(&id).await;
         assert!(is_since(stored.scheduled_at, start));
         assert_eq!((stored.status, stored.completed_at), (Status::Pending, None));
@@ -32,11 +35,17 @@ async fn other_states_cannot_be_retried() {
         let queue = Queue::fresh();
         let id = queue.in_state(status).await.id;
         let before = queue.job(&id).await;
-        assert_eq!(queue.store.retry(&id, policies(), DropSteps::None).await.unwrap(), Retried::Forbidden(status));
+        assert_eq!(
+            queue.store.retry(WriteContext::local(), &id, policies(), DropSteps::None).await.unwrap(),
+            Retried::Forbidden(status)
+        );
         assert_eq!(queue.job(&id).await, before);
     }
     let queue = Queue::fresh();
-    assert_eq!(queue.store.retry(&Id::generate(), policies(), DropSteps::None).await.unwrap(), Retried::NotFound);
+    assert_eq!(
+        queue.store.retry(WriteContext::local(), &Id::generate(), policies(), DropSteps::None).await.unwrap(),
+        Retried::NotFound
+    );
 }
 
 #[test]
@@ -47,11 +56,16 @@ async fn a_retry_allows_at_least_one_more_attempt() {
         let queue = Queue::fresh();
         queue.add(NewJob { max_attempts: own, ..job("work") }).await;
         let claimed = queue.claim(1).await.remove(0);
-        queue.store.fail(receipt(&claimed), failure(Next::Dead)).await.unwrap();
+        queue.store.fail(WriteContext::local(), receipt(&claimed), failure(Next::Dead)).await.unwrap();
         let default = RetryPolicy { max_attempts: of_type, ..RetryPolicy::default() };
         queue
             .store
-            .retry(&claimed.id, Arc::new(RetryPolicies { default, ..RetryPolicies::default() }), DropSteps::None)
+            .retry(
+                WriteContext::local(),
+                &claimed.id,
+                Arc::new(RetryPolicies { default, ..RetryPolicies::default() }),
+                DropSteps::None,
+            )
             .await
             .unwrap();
         assert_eq!(queue.job(&claimed.id).await.max_attempts, after, "{own:?} {of_type}");
@@ -62,15 +76,18 @@ async fn a_retry_allows_at_least_one_more_attempt() {
 async fn a_retry_takes_its_key_again_or_reports_the_holder() {
     let queue = Queue::fresh();
     let first = queue.add(keyed("k")).await;
-    queue.store.cancel(&first).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &first).await.unwrap();
     let second = queue.add(keyed("k")).await;
     let before = queue.job(&first).await;
     assert_eq!(
-        queue.store.retry(&first, policies(), DropSteps::None).await.unwrap(),
+        queue.store.retry(WriteContext::local(), &first, policies(), DropSteps::None).await.unwrap(),
         Retried::KeyTaken(second.clone())
     );
     assert_eq!(queue.job(&first).await, before);
-    queue.store.cancel(&second).await.unwrap();
-    assert_eq!(queue.store.retry(&first, policies(), DropSteps::None).await.unwrap(), Retried::From(Status::Cancelled));
+    queue.store.cancel(WriteContext::local(), &second).await.unwrap();
+    assert_eq!(
+        queue.store.retry(WriteContext::local(), &first, policies(), DropSteps::None).await.unwrap(),
+        Retried::From(Status::Cancelled)
+    );
     assert_eq!(queue.store.holder(&job_type("work"), "k", None).await.unwrap(), Some(first));
 }

@@ -1,6 +1,6 @@
 //! Bulk retry.
 
-use jobq_queue::{BulkResult, DropSteps, Status, Timestamp};
+use jobq_queue::{BulkResult, DropSteps, Status, Timestamp, WriteContext};
 
 use super::{Queue, is_since, keyed, policies};
 
@@ -16,7 +16,13 @@ async fn retry_many_does_what_retry_does() {
     let references = jobs.iter().map(|claimed| claimed.lease.job).collect();
     let result = queue
         .store
-        .retry_many(references, vec![Status::Dead, Status::Cancelled], policies(), DropSteps::None)
+        .retry_many(
+            WriteContext::local(),
+            references,
+            vec![Status::Dead, Status::Cancelled],
+            policies(),
+            DropSteps::None,
+        )
         .await
         .unwrap();
     assert_eq!(result, BulkResult { moved: 3, gone: 0, key_taken: 0, no_step: 0 });
@@ -38,7 +44,13 @@ async fn jobs_that_left_the_given_states_or_were_deleted_are_skipped() {
     let references = vec![cancelled.lease.job, completed.lease.job, queue.no_job().await];
     let result = queue
         .store
-        .retry_many(references, vec![Status::Dead, Status::Completed], policies(), DropSteps::None)
+        .retry_many(
+            WriteContext::local(),
+            references,
+            vec![Status::Dead, Status::Completed],
+            policies(),
+            DropSteps::None,
+        )
         .await
         .unwrap();
     assert_eq!(result, BulkResult { moved: 0, gone: 3, key_taken: 0, no_step: 0 });
@@ -51,11 +63,14 @@ async fn of_several_jobs_with_one_key_the_first_takes_it() {
     let mut references = Vec::new();
     for _ in 0..3 {
         let id = queue.add(keyed("k")).await;
-        queue.store.cancel(&id).await.unwrap();
+        queue.store.cancel(WriteContext::local(), &id).await.unwrap();
         references.push(queue.job(&id).await.reference);
     }
-    let result =
-        queue.store.retry_many(references.clone(), vec![Status::Cancelled], policies(), DropSteps::None).await.unwrap();
+    let result = queue
+        .store
+        .retry_many(WriteContext::local(), references.clone(), vec![Status::Cancelled], policies(), DropSteps::None)
+        .await
+        .unwrap();
     assert_eq!(result, BulkResult { moved: 1, gone: 0, key_taken: 2, no_step: 0 });
     let states: Vec<Status> = queue.all().await.iter().rev().map(|job| job.status).collect();
     assert_eq!(states, [Status::Pending, Status::Cancelled, Status::Cancelled]);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     AttemptRules, Backoff, Claim, ExternalRules, Group, LeaseState, NewJob, Outcome, OutcomePolicy, RetryPolicy,
-    TypeRules,
+    TypeRules, WriteContext,
 };
 
 use super::{DAY, HOUR, Queue, claim, claim_under, job, job_type, want};
@@ -40,7 +40,7 @@ fn unusual() -> TypeRules {
 async fn a_claim_stores_the_rules_of_each_type() {
     let queue = Queue::fresh();
     let grouped = NewJob { group: Some(Group::parse("acme").unwrap()), ..job("work") };
-    queue.store.enqueue(vec![job("work"), grouped, job("mail"), job("plain")]).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), vec![job("work"), grouped, job("mail"), job("plain")]).await.unwrap();
     let mut one_attempt = TypeRules::default();
     one_attempt.retry.max_attempts = 1;
     let rules = BTreeMap::from([(job_type("work"), unusual()), (job_type("mail"), one_attempt)]);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Filter, Moment, Retention, Selected, Status, Timestamp};
+use jobq_queue::{Filter, Moment, Retention, Selected, Status, Timestamp, WriteContext};
 
 use super::{HOUR, Queue, job};
 
@@ -26,7 +26,7 @@ async fn a_selection_has_exactly_the_given_states_and_type() {
         let selected = queue.store.select(one).await.unwrap();
         assert_eq!(selected, Selected { jobs: vec![claimed.lease.job], first: vec![claimed.id.clone()] }, "{status}");
         assert_eq!(ids(&queue, of(&[status])).await.len(), 2, "{status}");
-        queue.store.cancel(&claimed.id).await.unwrap();
+        queue.store.cancel(WriteContext::local(), &claimed.id).await.unwrap();
         queue.prune(Retention { cancelled: Some(Duration::ZERO), ..Retention::default() }, 9).await;
         queue.other_jobs_in(&[Status::Cancelled]).await;
     }

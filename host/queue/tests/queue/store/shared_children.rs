@@ -1,6 +1,6 @@
 //! Follow-up jobs whose unique key another job already holds.
 
-use jobq_queue::{Cascade, Claimed, Id, NewJob, OnDuplicate, Status, StepFinish, WaitReply};
+use jobq_queue::{Cascade, Claimed, Id, NewJob, OnDuplicate, Status, StepFinish, WaitReply, WriteContext};
 
 use super::awaited::{claim_children, complete, jobs, refusal, request, spawn, suspend, wait};
 use super::steps::{begin, finished};
@@ -34,7 +34,10 @@ async fn two_parents_get_the_result_of_one_child_even_if_the_first_is_deleted() 
     let [first, second] = queue.claim(9).await.try_into().unwrap();
     assert_eq!(jobs(wait(&queue, &first, &first_ids).await)[0]["result"], 7);
     complete(&queue, &first, "").await;
-    let deleted = queue.store.delete_many(vec![first.lease.job, only.lease.job], vec![Status::Completed]).await;
+    let deleted = queue
+        .store
+        .delete_many(WriteContext::local(), vec![first.lease.job, only.lease.job], vec![Status::Completed])
+        .await;
     assert_eq!(deleted.unwrap().deleted, 1, "the second parent still needs the child");
 
     let found = jobs(wait(&queue, &second, &second_ids).await);
@@ -50,7 +53,11 @@ async fn a_parent_can_wait_for_a_holder_that_it_found_before_its_step_finished()
     queue.claim(1).await;
     let second = queue.running().await;
     begin(&queue, &second, "spawn", 0).await;
-    queue.store.finish_step(StepFinish { holders: ids.clone(), ..finished(&second, "spawn", b"") }).await.unwrap();
+    queue
+        .store
+        .finish_step(WriteContext::local(), StepFinish { holders: ids.clone(), ..finished(&second, "spawn", b"") })
+        .await
+        .unwrap();
     assert_eq!(jobs(wait(&queue, &second, &ids).await)[0]["result"], 7);
 }
 
@@ -70,7 +77,10 @@ async fn the_holder_of_an_application_or_of_another_type_needs_a_grant() {
 
         let reason = refusal(wait(&queue, &reader, &ids).await);
         assert!(reason.contains("add \"child\" to `read_results`"), "{reason}");
-        assert_eq!(jobs(queue.store.wait(request(&reader, &ids, &["child"])).await.unwrap())[0]["result"], 7);
+        assert_eq!(
+            jobs(queue.store.wait(WriteContext::local(), request(&reader, &ids, &["child"])).await.unwrap())[0]["result"],
+            7
+        );
     }
 }
 
@@ -78,7 +88,8 @@ async fn the_holder_of_an_application_or_of_another_type_needs_a_grant() {
 async fn a_job_that_has_not_enqueued_the_key_cannot_wait_for_its_holder() {
     let queue = Queue::fresh();
     let (_, ids) = waiting_parent(&queue).await;
-    let reply = queue.store.wait(request(&queue.running().await, &ids, &["child"])).await.unwrap();
+    let reply =
+        queue.store.wait(WriteContext::local(), request(&queue.running().await, &ids, &["child"])).await.unwrap();
     assert!(refusal(reply).contains("is not a child"));
 }
 
@@ -89,7 +100,10 @@ async fn whoever_replaces_a_shared_child_takes_it_from_every_parent() {
     let (_, second_ids) = waiting_parent(&queue).await;
     queue
         .store
-        .enqueue(vec![NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, ..child() }])
+        .enqueue(
+            WriteContext::local(),
+            vec![NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, ..child() }],
+        )
         .await
         .unwrap();
 
@@ -109,9 +123,9 @@ async fn a_shared_child_is_cancelled_with_the_last_of_its_parents() {
             let (creator, ids) = waiting_parent(&queue).await;
             let (other, _) = waiting_parent(&queue).await;
             let parents = [creator.id, other.id];
-            queue.store.cancel_with(&parents[order[0]], cascade).await.unwrap();
+            queue.store.cancel_with(WriteContext::local(), &parents[order[0]], cascade).await.unwrap();
             assert_eq!(queue.job(&ids[0]).await.status, Status::Pending, "{cascade:?}, {order:?}");
-            queue.store.cancel_with(&parents[order[1]], cascade).await.unwrap();
+            queue.store.cancel_with(WriteContext::local(), &parents[order[1]], cascade).await.unwrap();
             assert_eq!(queue.job(&ids[0]).await.status, Status::Cancelled, "{cascade:?}, {order:?}");
         }
     }
@@ -125,16 +139,16 @@ async fn a_job_that_its_creator_does_not_wait_for_outlives_the_others_that_do() 
         if is_by_a_handler {
             let creator = queue.running().await;
             spawn(&queue, &creator, vec![holder.clone()]).await;
-            queue.store.cancel(&creator.id).await.unwrap();
+            queue.store.cancel(WriteContext::local(), &creator.id).await.unwrap();
         } else {
             queue.add(holder.clone()).await;
         }
         let waiter = queue.running().await;
         let ids = spawn(&queue, &waiter, vec![child()]).await;
-        let reply = queue.store.wait(request(&waiter, &ids, &["child"])).await.unwrap();
+        let reply = queue.store.wait(WriteContext::local(), request(&waiter, &ids, &["child"])).await.unwrap();
         assert!(matches!(reply, WaitReply::Suspend(_)), "{reply:?}");
 
-        queue.store.cancel_with(&waiter.id, Cascade::Children).await.unwrap();
+        queue.store.cancel_with(WriteContext::local(), &waiter.id, Cascade::Children).await.unwrap();
         assert_eq!(queue.job(&holder.id).await.status, Status::Pending);
     }
 }

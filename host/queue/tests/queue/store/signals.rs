@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use jobq_queue::{
     Claimed, Delivery, DropSteps, Filter, Id, Key, NamedWait, NewJob, Next, OnDuplicate, Recipient, Signal, StepWait,
-    WaitCondition, WaitKind, WaitReply, Waiting,
+    WaitCondition, WaitKind, WaitReply, Waiting, WriteContext,
 };
 
 use super::{DAY, HOUR, Queue, claim, failure, job, job_type, keyed, next_in, policies, receipt};
 
 pub(crate) async fn send(queue: &Queue, id: &Id, name: &str, value: &str) -> Delivery {
     let signal = Signal::new(name.into(), value.into()).unwrap();
-    queue.store.signal(Recipient::Id(id.clone()), signal).await.unwrap().unwrap().1
+    queue.store.signal(WriteContext::local(), Recipient::Id(id.clone()), signal).await.unwrap().unwrap().1
 }
 
 /// A request that suspends `job` unless one of `waits` is over. They follow the job's first step.
@@ -34,13 +34,13 @@ pub(super) fn request(job: &Claimed, name: &str, timeout: Option<Duration>) -> S
 }
 
 pub(crate) async fn wait(queue: &Queue, job: &Claimed, timeout: Option<Duration>) -> WaitReply {
-    queue.store.wait(request(job, "go", timeout)).await.unwrap()
+    queue.store.wait(WriteContext::local(), request(job, "go", timeout)).await.unwrap()
 }
 
 /// Waits for `go` and ends the attempt, as a worker does.
 pub(crate) async fn suspend(queue: &Queue, job: &Claimed, timeout: Option<Duration>) {
     let WaitReply::Suspend(delay) = wait(queue, job, timeout).await else { panic!("the wait is over") };
-    queue.store.snooze(receipt(job), delay).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(job), delay).await.unwrap();
 }
 
 fn done(value: &str) -> WaitReply {
@@ -51,7 +51,7 @@ fn done(value: &str) -> WaitReply {
 async fn a_job_is_listed_as_suspended_until_its_signal_arrives() {
     let queue = Queue::fresh();
     let snoozed = queue.running().await;
-    queue.store.snooze(receipt(&snoozed), HOUR).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(&snoozed), HOUR).await.unwrap();
     let job = queue.running().await;
     suspend(&queue, &job, None).await;
     let listed_as = async |waiting| {
@@ -103,19 +103,19 @@ async fn a_signal_between_the_wait_and_the_end_of_the_attempt_wakes_the_job() {
     let job = queue.running().await;
     let WaitReply::Suspend(delay) = wait(&queue, &job, None).await else { panic!() };
     send(&queue, &job.id, "go", "1").await;
-    queue.store.snooze(receipt(&job), delay).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(&job), delay).await.unwrap();
     assert_eq!(queue.claim(1).await.len(), 1);
 }
 
 #[test]
 async fn concurrent_signals_and_snoozes_lose_no_wake_up() {
     let queue = Queue::fresh();
-    queue.store.enqueue((0..100).map(|_| job("work")).collect()).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), (0..100).map(|_| job("work")).collect()).await.unwrap();
     for job in queue.claim(100).await {
         let attempt = async {
             let delay =
                 if let WaitReply::Suspend(delay) = wait(&queue, &job, None).await { delay } else { return false };
-            queue.store.snooze(receipt(&job), delay).await.is_ok()
+            queue.store.snooze(WriteContext::local(), receipt(&job), delay).await.is_ok()
         };
         let (has_snoozed, _) = tokio::join!(attempt, send(&queue, &job.id, "go", "1"));
         assert_eq!(queue.claim(1).await.len(), usize::from(has_snoozed));
@@ -153,7 +153,7 @@ async fn a_signal_for_an_abandoned_wait_doesnt_cut_a_later_snooze_short() {
     wait(&queue, &first, None).await;
     queue.store.requeue(receipt(&first)).await.unwrap();
     let second = queue.claim(1).await.remove(0);
-    queue.store.snooze(receipt(&second), HOUR).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(&second), HOUR).await.unwrap();
     assert_eq!(send(&queue, &first.id, "go", "1").await, Delivery::Delivered);
     assert!(queue.claim(1).await.is_empty());
 }
@@ -164,9 +164,9 @@ async fn a_fresh_retry_restarts_the_timeout_and_keeps_the_signals() {
     let job = queue.running().await;
     send(&queue, &job.id, "early", "1").await;
     assert_eq!(wait(&queue, &job, Some(Duration::ZERO)).await, done(r#""timed_out""#));
-    queue.store.fail(receipt(&job), failure(Next::Dead)).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&job), failure(Next::Dead)).await.unwrap();
     assert_eq!(send(&queue, &job.id, "go", "1").await, Delivery::TimedOut);
-    queue.store.retry(&job.id, policies(), DropSteps::All).await.unwrap();
+    queue.store.retry(WriteContext::local(), &job.id, policies(), DropSteps::All).await.unwrap();
     assert_eq!(send(&queue, &job.id, "go", "1").await, Delivery::Delivered);
     assert_eq!(send(&queue, &job.id, "early", "2").await, Delivery::Duplicate);
 }
@@ -176,14 +176,18 @@ async fn a_key_addresses_its_holder_and_a_successor_inherits_the_signals() {
     let queue = Queue::fresh();
     let by_key = async |name: &str| {
         let recipient = Recipient::Key(job_type(name), Key::parse("order").unwrap());
-        queue.store.signal(recipient, Signal::new("go".into(), "1".into()).unwrap()).await.unwrap()
+        queue
+            .store
+            .signal(WriteContext::local(), recipient, Signal::new("go".into(), "1".into()).unwrap())
+            .await
+            .unwrap()
     };
     assert_eq!(by_key("work").await, None);
     let holder = queue.add(keyed("order")).await;
     assert_eq!((by_key("mail").await, by_key("work").await), (None, Some((holder, Delivery::Delivered))));
 
     let failing = queue.claim(1).await.remove(0);
-    queue.store.fail(receipt(&failing), failure(Next::Retry(HOUR))).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&failing), failure(Next::Retry(HOUR))).await.unwrap();
     let successor = queue.add(NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, ..keyed("order") }).await;
     assert_eq!(by_key("work").await, Some((successor, Delivery::Duplicate)));
 }
@@ -201,7 +205,11 @@ async fn the_number_and_size_of_signals_are_limited() {
     let stored = queue.store.waits(&job.id).await.unwrap().signals.remove(0);
     assert_eq!((&stored.name, stored.size, stored.preview.chars().count()), (&name, value.len() as u64, 300));
     assert_eq!(
-        queue.store.wait(StepWait { max_size: 999, ..request(&job, &name, None) }).await.unwrap(),
+        queue
+            .store
+            .wait(WriteContext::local(), StepWait { max_size: 999, ..request(&job, &name, None) })
+            .await
+            .unwrap(),
         WaitReply::TooLarge
     );
     assert_eq!(queue.store.steps(&job.id).await.unwrap(), []);
@@ -219,12 +227,16 @@ async fn a_dead_job_keeps_a_signal_for_its_retry_also_by_key() {
     let mut dead = Vec::new();
     for _ in 0..2 {
         dead.push(queue.add(keyed("order")).await);
-        queue.store.fail(receipt(&queue.claim(1).await[0]), failure(Next::Dead)).await.unwrap();
+        queue.store.fail(WriteContext::local(), receipt(&queue.claim(1).await[0]), failure(Next::Dead)).await.unwrap();
     }
     let recipient = Recipient::Key(job_type("work"), Key::parse("order").unwrap());
-    let sent = queue.store.signal(recipient, Signal::new("go".into(), "1".into()).unwrap()).await.unwrap();
+    let sent = queue
+        .store
+        .signal(WriteContext::local(), recipient, Signal::new("go".into(), "1".into()).unwrap())
+        .await
+        .unwrap();
     assert_eq!(sent, Some((dead[1].clone(), Delivery::Delivered)));
     assert!(queue.claim(1).await.is_empty());
-    queue.store.retry(&dead[1], policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &dead[1], policies(), DropSteps::None).await.unwrap();
     assert_eq!(wait(&queue, &queue.claim(1).await[0], None).await, done(r#"{"signal":1}"#));
 }

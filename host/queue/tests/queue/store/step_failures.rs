@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     Claimed, DropSteps, Edit, Next, NextTry, Retried, Status, StepBegin, StepFail, StepRecord, StepWait, StepWrite,
-    WaitCondition, WaitKind, WaitReply,
+    WaitCondition, WaitKind, WaitReply, WriteContext,
 };
 
 use super::signals::first_of;
@@ -17,13 +17,13 @@ async fn fail(queue: &Queue, job: &Claimed, name: &str, next: NextTry) {
     let failure = StepFail { lease, name, error: "declined\0".into(), details: "{}".into(), next, group_hold: None };
     // A worker repeats a request whose response was lost.
     for _ in 0..2 {
-        assert_eq!(queue.store.fail_step(failure.clone()).await.unwrap(), StepWrite::Done);
+        assert_eq!(queue.store.fail_step(WriteContext::local(), failure.clone()).await.unwrap(), StepWrite::Done);
     }
 }
 
 async fn begin_inside(queue: &Queue, job: &Claimed, parent: &str, name: &str, position: u32) {
     let step = StepBegin { parent: Some(parent.to_owned()), ..begun(job, name, position) };
-    assert_eq!(queue.store.begin_step(step).await.unwrap(), StepWrite::Done);
+    assert_eq!(queue.store.begin_step(WriteContext::local(), step).await.unwrap(), StepWrite::Done);
 }
 
 /// Returns a running job whose step `card` has just failed.
@@ -40,13 +40,16 @@ async fn step(queue: &Queue, job: &Claimed, name: &str) -> StepRecord {
 
 async fn await_backoff(queue: &Queue, job: &Claimed, suspends: bool) -> WaitReply {
     let wait = StepWait { suspends, ..first_of(job, vec![("card", WaitCondition::Backoff)]) };
-    queue.store.wait(wait).await.unwrap()
+    queue.store.wait(WriteContext::local(), wait).await.unwrap()
 }
 
 /// Makes the job dead, retries it, and returns its next attempt.
 async fn retried(queue: &Queue, job: &Claimed, steps: DropSteps) -> Claimed {
-    queue.store.fail(receipt(job), failure(Next::Dead)).await.unwrap();
-    assert_eq!(queue.store.retry(&job.id, policies(), steps).await.unwrap(), Retried::From(Status::Dead));
+    queue.store.fail(WriteContext::local(), receipt(job), failure(Next::Dead)).await.unwrap();
+    assert_eq!(
+        queue.store.retry(WriteContext::local(), &job.id, policies(), steps).await.unwrap(),
+        Retried::From(Status::Dead)
+    );
     queue.claim(1).await.remove(0)
 }
 
@@ -54,7 +57,7 @@ async fn retried(queue: &Queue, job: &Claimed, steps: DropSteps) -> Claimed {
 async fn a_final_failure_is_replayed() {
     let queue = Queue::fresh();
     let first = declined(&queue, NextTry::Never).await;
-    queue.store.fail(receipt(&first), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&first), failure(Next::Retry(Duration::ZERO))).await.unwrap();
     let second = queue.claim(1).await.remove(0);
     begin(&queue, &second, "card", 0).await;
     finish(&queue, &second, "card", b"1").await;
@@ -94,11 +97,15 @@ async fn an_operator_can_end_a_backoff_without_ending_its_deadline() {
     let (queue, clock) = Queue::with_clock();
     let job = declined(&queue, NextTry::After(HOUR)).await;
     let race = first_of(&job, vec![("card", WaitCondition::Backoff), ("deadline", WaitCondition::Sleep(DAY))]);
-    assert_eq!(queue.store.wait(race).await.unwrap(), WaitReply::Suspend(HOUR));
-    queue.store.snooze(receipt(&job), HOUR).await.unwrap();
+    assert_eq!(queue.store.wait(WriteContext::local(), race).await.unwrap(), WaitReply::Suspend(HOUR));
+    queue.store.snooze(WriteContext::local(), receipt(&job), HOUR).await.unwrap();
     assert_eq!(queue.store.waits(&job.id).await.unwrap().current[0].kind, WaitKind::Backoff);
 
-    queue.store.edit(&job.id, Edit { due: Some(jobq_queue::Due::At(clock.now())), ..Edit::default() }).await.unwrap();
+    queue
+        .store
+        .edit(WriteContext::local(), &job.id, Edit { due: Some(jobq_queue::Due::At(clock.now())), ..Edit::default() })
+        .await
+        .unwrap();
     assert_eq!(begin(&queue, &queue.claim(1).await[0], "card", 0).await, StepWrite::Done);
     assert_eq!(step(&queue, &job, "deadline").await.deadline, Some(clock.now().after(DAY)));
 }
@@ -112,7 +119,7 @@ async fn a_step_that_contains_steps_is_tried_again_only_by_a_later_attempt() {
     fail(&queue, &first, "card", NextTry::After(Duration::ZERO)).await;
     assert_eq!(await_backoff(&queue, &first, false).await, WaitReply::Suspend(Duration::MAX));
     let WaitReply::Suspend(delay) = await_backoff(&queue, &first, true).await else { panic!() };
-    queue.store.snooze(receipt(&first), delay).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(&first), delay).await.unwrap();
 
     clock.set(clock.now().after(Duration::from_secs(1)));
     assert!(matches!(await_backoff(&queue, &queue.claim(1).await[0], false).await, WaitReply::Done(0, _)));
@@ -148,15 +155,15 @@ async fn only_a_new_step_or_wait_beside_a_failure_catches_it() {
     let nap = |job, name| StepWait { suspends: false, ..first_of(job, vec![(name, WaitCondition::Sleep(HOUR))]) };
     let job = queue.running().await;
     begin(&queue, &job, "card", 0).await;
-    queue.store.wait(nap(&job, "earlier")).await.unwrap();
+    queue.store.wait(WriteContext::local(), nap(&job, "earlier")).await.unwrap();
     begin(&queue, &job, "parallel", 2).await;
     fail(&queue, &job, "card", NextTry::Never).await;
 
-    queue.store.wait(nap(&job, "earlier")).await.unwrap();
+    queue.store.wait(WriteContext::local(), nap(&job, "earlier")).await.unwrap();
     begin(&queue, &job, "parallel", 2).await;
     begin_inside(&queue, &job, "parallel", "inner", 3).await;
     assert!(!step(&queue, &job, "card").await.is_caught);
-    queue.store.wait(nap(&job, "later")).await.unwrap();
+    queue.store.wait(WriteContext::local(), nap(&job, "later")).await.unwrap();
     assert!(step(&queue, &job, "card").await.is_caught);
 }
 

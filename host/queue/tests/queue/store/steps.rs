@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     AttemptWrite, BulkResult, Claimed, Dependency, DropSteps, Id, Lease, NewJob, Next, Receipt, Retention, Retried,
-    Status, StepBegin, StepFinish, StepRecord, StepWrite, StoreError, Timestamp, WorkerName,
+    Status, StepBegin, StepFinish, StepRecord, StepWrite, StoreError, Timestamp, WorkerName, WriteContext,
 };
 
 use super::{DAY, EXPIRED, HOUR, Queue, failure, is_since, job, keyed, policies, receipt};
@@ -27,16 +27,17 @@ pub(super) fn finished(claimed: &Claimed, name: &str, value: &[u8]) -> StepFinis
 }
 
 pub(super) async fn begin(queue: &Queue, claimed: &Claimed, name: &str, position: u32) -> StepWrite {
-    queue.store.begin_step(begun(claimed, name, position)).await.unwrap()
+    queue.store.begin_step(WriteContext::local(), begun(claimed, name, position)).await.unwrap()
 }
 
 pub(super) async fn finish(queue: &Queue, claimed: &Claimed, name: &str, value: &[u8]) -> StepWrite {
-    queue.store.finish_step(finished(claimed, name, value)).await.unwrap()
+    queue.store.finish_step(WriteContext::local(), finished(claimed, name, value)).await.unwrap()
 }
 
 /// Fails the attempt and claims the job again.
 async fn again(queue: &Queue, claimed: &Claimed) -> Claimed {
-    let failed = queue.store.fail(receipt(claimed), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    let failed =
+        queue.store.fail(WriteContext::local(), receipt(claimed), failure(Next::Retry(Duration::ZERO))).await.unwrap();
     assert_eq!(failed, AttemptWrite::Done);
     queue.claim(1).await.remove(0)
 }
@@ -48,7 +49,7 @@ async fn dead_with_steps(queue: &Queue) -> Claimed {
         begin(queue, &claimed, name, position).await;
         finish(queue, &claimed, name, b"1").await;
     }
-    queue.store.fail(receipt(&claimed), failure(Next::Dead)).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&claimed), failure(Next::Dead)).await.unwrap();
     claimed
 }
 
@@ -143,7 +144,7 @@ async fn a_cancel_between_the_effect_and_the_end_of_a_step_loses_the_lease() {
     let queue = Queue::fresh();
     let claimed = queue.running().await;
     begin(&queue, &claimed, "s", 0).await;
-    queue.store.cancel(&claimed.id).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &claimed.id).await.unwrap();
     assert_eq!(finish(&queue, &claimed, "s", b"1").await, StepWrite::LeaseLost);
     assert_eq!(queue.store.steps(&claimed.id).await.unwrap()[0].size, None);
 }
@@ -202,8 +203,13 @@ async fn steps_outlive_every_end_but_a_completion() {
         clock.set(clock.now().after(DAY));
         let store = &queue.store;
         match end {
-            "fail" => drop(store.fail(receipt(&claimed), failure(Next::Retry(Duration::ZERO))).await.unwrap()),
-            "snooze" => drop(store.snooze(receipt(&claimed), Duration::ZERO).await.unwrap()),
+            "fail" => drop(
+                store
+                    .fail(WriteContext::local(), receipt(&claimed), failure(Next::Retry(Duration::ZERO)))
+                    .await
+                    .unwrap(),
+            ),
+            "snooze" => drop(store.snooze(WriteContext::local(), receipt(&claimed), Duration::ZERO).await.unwrap()),
             "requeue" => drop(store.requeue(receipt(&claimed)).await.unwrap()),
             "rescue" => drop(store.rescue(EXPIRED, 9).await.unwrap()),
             _ => store.unclaim(vec![claimed.lease.clone()]).await.unwrap(),
@@ -217,10 +223,10 @@ async fn steps_are_deleted_with_their_job() {
     let queue = Queue::fresh();
     let kept = dead_with_steps(&queue).await;
     let deleted = [("delete", dead_with_steps(&queue).await), ("prune", dead_with_steps(&queue).await)];
-    queue.store.retry(&kept.id, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &kept.id, policies(), DropSteps::None).await.unwrap();
     for (by, claimed) in deleted {
         if by == "delete" {
-            queue.store.delete_many(vec![claimed.lease.job], vec![Status::Dead]).await.unwrap();
+            queue.store.delete_many(WriteContext::local(), vec![claimed.lease.job], vec![Status::Dead]).await.unwrap();
         } else {
             let retention = Retention { dead: Some(Duration::ZERO), ..Retention::default() };
             queue.prune(retention, 9).await;
@@ -245,9 +251,14 @@ async fn a_manual_retry_keeps_the_steps_unless_it_says_so() {
             let other = dead_with_steps(&queue).await;
             if is_bulk {
                 let jobs = vec![claimed.lease.job];
-                queue.store.retry_many(jobs, vec![Status::Dead], policies(), steps.clone()).await.unwrap();
+                queue
+                    .store
+                    .retry_many(WriteContext::local(), jobs, vec![Status::Dead], policies(), steps.clone())
+                    .await
+                    .unwrap();
             } else {
-                let retried = queue.store.retry(&claimed.id, policies(), steps.clone()).await.unwrap();
+                let retried =
+                    queue.store.retry(WriteContext::local(), &claimed.id, policies(), steps.clone()).await.unwrap();
                 assert_eq!(retried, Retried::From(Status::Dead));
             }
             assert_eq!(queue.job(&claimed.id).await.status, Status::Pending);
@@ -263,9 +274,13 @@ async fn a_retry_from_an_unknown_step_changes_nothing_and_names_the_steps() {
     let claimed = dead_with_steps(&queue).await;
     let before = queue.job(&claimed.id).await;
     let from = DropSteps::From("d".into());
-    let retried = queue.store.retry(&claimed.id, policies(), from.clone()).await.unwrap();
+    let retried = queue.store.retry(WriteContext::local(), &claimed.id, policies(), from.clone()).await.unwrap();
     assert_eq!(retried, Retried::NoStep(vec!["a".into(), "b".into(), "c".into()]));
-    let bulk = queue.store.retry_many(vec![claimed.lease.job], vec![Status::Dead], policies(), from).await.unwrap();
+    let bulk = queue
+        .store
+        .retry_many(WriteContext::local(), vec![claimed.lease.job], vec![Status::Dead], policies(), from)
+        .await
+        .unwrap();
     assert_eq!(bulk, BulkResult { no_step: 1, ..BulkResult::default() });
     assert_eq!(queue.job(&claimed.id).await, before);
     assert_eq!(names(&queue, &claimed).await, ["a", "b", "c"]);
@@ -275,7 +290,7 @@ async fn a_retry_from_an_unknown_step_changes_nothing_and_names_the_steps() {
 async fn a_job_that_has_dropped_its_steps_can_store_new_ones() {
     let queue = Queue::fresh();
     let first = dead_with_steps(&queue).await;
-    queue.store.retry(&first.id, policies(), DropSteps::All).await.unwrap();
+    queue.store.retry(WriteContext::local(), &first.id, policies(), DropSteps::All).await.unwrap();
     let second = queue.claim(1).await.remove(0);
     assert!(!second.has_steps);
     begin(&queue, &second, "b", 0).await;
@@ -285,7 +300,10 @@ async fn a_job_that_has_dropped_its_steps_can_store_new_ones() {
 }
 
 async fn finish_with(queue: &Queue, claimed: &Claimed, job: NewJob) -> Result<StepWrite, StoreError> {
-    queue.store.finish_step(StepFinish { follow_ups: vec![job], ..finished(claimed, "mail", b"1") }).await
+    queue
+        .store
+        .finish_step(WriteContext::local(), StepFinish { follow_ups: vec![job], ..finished(claimed, "mail", b"1") })
+        .await
 }
 
 #[test]
@@ -323,14 +341,14 @@ async fn with_overlapping_steps(queue: &Queue, is_nested: bool) -> Claimed {
     let claimed = queue.running().await;
     begin(queue, &claimed, "first", 0).await;
     let parent = is_nested.then(|| "first".to_owned());
-    queue.store.begin_step(StepBegin { parent, ..begun(&claimed, "second", 1) }).await.unwrap();
+    queue.store.begin_step(WriteContext::local(), StepBegin { parent, ..begun(&claimed, "second", 1) }).await.unwrap();
     finish(queue, &claimed, "second", b"1").await;
     claimed
 }
 
 async fn fail_and_retry_from(queue: &Queue, claimed: &Claimed, name: &str) -> Retried {
-    queue.store.fail(receipt(claimed), failure(Next::Dead)).await.unwrap();
-    queue.store.retry(&claimed.id, policies(), DropSteps::From(name.into())).await.unwrap()
+    queue.store.fail(WriteContext::local(), receipt(claimed), failure(Next::Dead)).await.unwrap();
+    queue.store.retry(WriteContext::local(), &claimed.id, policies(), DropSteps::From(name.into())).await.unwrap()
 }
 
 #[test]
@@ -341,7 +359,11 @@ async fn a_retry_from_inside_a_stored_step_changes_nothing() {
     assert_eq!(fail_and_retry_from(&queue, &claimed, "second").await, Retried::HiddenBy("first".into()));
 
     let from = DropSteps::From("second".into());
-    let bulk = queue.store.retry_many(vec![claimed.lease.job], vec![Status::Dead], policies(), from).await.unwrap();
+    let bulk = queue
+        .store
+        .retry_many(WriteContext::local(), vec![claimed.lease.job], vec![Status::Dead], policies(), from)
+        .await
+        .unwrap();
     assert_eq!(bulk, BulkResult { no_step: 1, ..BulkResult::default() });
     assert_eq!(queue.job(&claimed.id).await.status, Status::Dead);
     assert_eq!(names(&queue, &claimed).await, ["first", "second"]);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jobq_queue::{
     Dependency, Digest, HookState, Incident, Lifetime, NewJob, NewTenant, Next, PauseScope, Quota, RequestKey, Status,
-    StoreError, Tenant, TenantCreation, TenantName, TenantUpdate, TypeLimits, requiring_tenants,
+    StoreError, Tenant, TenantCreation, TenantName, TenantUpdate, TypeLimits, WriteContext,
 };
 
 use super::deployments::deployment;
@@ -74,7 +74,7 @@ async fn a_prefix_that_the_queue_has_used_is_not_a_free_name() {
     let queue = Queue::fresh();
     queue.add(job("waiting.a")).await;
     queue.deploy("deployed.a", 1).await;
-    queue.store.put_schedule(new_schedule("nightly", "scheduled.a")).await.unwrap().unwrap();
+    queue.store.put_schedule(WriteContext::local(), new_schedule("nightly", "scheduled.a")).await.unwrap().unwrap();
     queue.store.set_lifetimes(BTreeMap::from([(pattern("served.eu.*"), Lifetime::default())])).await.unwrap();
     for taken in ["waiting", "deployed", "scheduled", "served"] {
         assert_eq!(queue.try_sign_up(taken).await, TenantCreation::Overlaps, "{taken}");
@@ -92,8 +92,8 @@ async fn an_erasure_leaves_only_usage_and_spares_everyone_else() {
         for version in 1..=9 {
             queue.deploy(name, version).await;
         }
-        queue.store.put_schedule(new_schedule(name, name)).await.unwrap().unwrap();
-        queue.store.set_limits(vec![(job_type(name), limits)]).await.unwrap();
+        queue.store.put_schedule(WriteContext::local(), new_schedule(name, name)).await.unwrap().unwrap();
+        queue.store.set_limits(WriteContext::local(), vec![(job_type(name), limits)]).await.unwrap();
     }
     let others = queue.other_jobs().await;
     let mut running = None;
@@ -104,13 +104,13 @@ async fn an_erasure_leaves_only_usage_and_spares_everyone_else() {
         }
     }
     let parent = queue.add(job("acme.a")).await;
-    queue.store.enqueue((0..250).map(|_| job("acme.a")).collect()).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), (0..250).map(|_| job("acme.a")).collect()).await.unwrap();
     let child = queue.add(NewJob { after: vec![Dependency { parent, any_end: false }], ..job("work") }).await;
 
     queue.store.finish_erasure(name("acme")).await.unwrap();
     assert_eq!(queue.store.deployed_types(pattern("acme.*")).await.unwrap().len(), 1, "the erasure hasn't begun");
     queue.erase("acme").await;
-    queue.store.fail(receipt(&running.unwrap()), failure(Next::Dead)).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&running.unwrap()), failure(Next::Dead)).await.unwrap();
 
     assert!(queue.all().await.iter().all(|job| !job.job_type.starts_with("acme.")));
     assert_eq!(queue.store.deployed_types(pattern("*")).await.unwrap().len(), 1);
@@ -132,18 +132,19 @@ async fn a_write_that_arrives_after_the_erasure_has_begun_is_refused() {
     queue.sign_up("acme").await;
     let request = RequestKey { key: Digest([1; 32]), body: Digest([2; 32]) };
     let limits = TypeLimits { total: max_running(1), per_group: Quota::default() };
+    let context = &WriteContext::local().requiring(vec![name("acme")]);
     let writes = async || {
         [
-            store.enqueue(vec![job("acme.a")]).await.err(),
-            store.enqueue_once(request, vec![job("acme.a")]).await.err(),
-            store.deploy(deployment("acme.a", 1)).await.err(),
-            store.put_schedule(new_schedule("acme.a", "acme.a")).await.err(),
-            store.pause(PauseScope::Type(job_type("acme.a")), None, None).await.err(),
-            store.set_limits(vec![(job_type("acme.a"), limits)]).await.err(),
+            store.enqueue(context, vec![job("acme.a")]).await.err(),
+            store.enqueue_once(context, request, vec![job("acme.a")]).await.err(),
+            store.deploy(context, deployment("acme.a", 1)).await.err(),
+            store.put_schedule(context, new_schedule("acme.a", "acme.a")).await.err(),
+            store.pause(context, PauseScope::Type(job_type("acme.a")), None, None).await.err(),
+            store.set_limits(context, vec![(job_type("acme.a"), limits)]).await.err(),
         ]
     };
     let are_refused = async || {
-        let errors = requiring_tenants(vec![name("acme")], writes()).await;
+        let errors = writes().await;
         errors.iter().all(|error| matches!(error, Some(StoreError::Refused(_))))
     };
 
@@ -152,7 +153,7 @@ async fn a_write_that_arrives_after_the_erasure_has_begun_is_refused() {
     store.finish_erasure(name("acme")).await.unwrap();
     assert!(are_refused().await);
     queue.sign_up("acme").await;
-    assert!(requiring_tenants(vec![name("acme")], writes()).await.iter().all(Option::is_none));
+    assert!(writes().await.iter().all(Option::is_none));
 }
 
 #[test]
@@ -164,9 +165,9 @@ async fn a_tenant_evicts_only_its_own_incidents_which_have_no_error_text() {
     queue.kill_one("mail.send").await;
     queue.kill_one("zeta.a").await;
     let flood = Incident::KEPT_PER_TENANT as usize + 5;
-    queue.store.enqueue((0..flood).map(|_| job("acme.a")).collect()).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), (0..flood).map(|_| job("acme.a")).collect()).await.unwrap();
     for claimed in queue.store.claim(claim("acme.a", flood)).await.unwrap().jobs {
-        queue.store.fail(receipt(&claimed), failure(Next::Dead)).await.unwrap();
+        queue.store.fail(WriteContext::local(), receipt(&claimed), failure(Next::Dead)).await.unwrap();
     }
 
     let incidents = queue.pending_events().await.incidents;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{AttemptFailure, Key, NewJob, Next, Outcome, Payload};
+use jobq_queue::{AttemptFailure, Key, NewJob, Next, Outcome, Payload, WriteContext};
 
 use super::{Queue, job, job_type, receipt};
 
@@ -31,7 +31,7 @@ async fn results_errors_keys_and_logs_keep_their_bytes() {
         let first = queue.claim(1).await.remove(0);
         let failure =
             AttemptFailure { outcome: Outcome::Trapped, error: text.clone(), next: Next::Retry(Duration::ZERO) };
-        queue.store.fail(receipt(&first), failure).await.unwrap();
+        queue.store.fail(WriteContext::local(), receipt(&first), failure).await.unwrap();
         assert_eq!(queue.job(&first.id).await.error.as_ref(), Some(&text));
         let key = queue.job(&first.id).await.key;
         assert_eq!(key.as_ref(), Key::parse(&text).is_ok().then_some(&text));
@@ -39,7 +39,11 @@ async fn results_errors_keys_and_logs_keep_their_bytes() {
             assert_eq!(queue.store.holder(&job_type("work"), key, None).await.unwrap().as_ref(), Some(&first.id));
         }
         let second = queue.claim(1).await.remove(0);
-        queue.store.save_progress(vec![super::progress::progress(&second, 9, &text)]).await.unwrap();
+        queue
+            .store
+            .save_progress(WriteContext::local(), vec![super::progress::progress(&second, 9, &text)])
+            .await
+            .unwrap();
         assert_eq!(queue.job(&first.id).await.progress, Some((9, text.clone())));
         queue.store.complete(receipt(&second), text.clone(), vec![]).await.unwrap();
         let stored = queue.job(&first.id).await;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     Cascade, DropSteps, Event, Id, Lease, LogCursor, Next, Progress, Receipt, StaleLease, Status, WorkerName,
+    WriteContext,
 };
 
 use super::{DAY, EXPIRED, Queue, failure, line, policies, receipt};
@@ -42,8 +43,12 @@ async fn bulk_operations_and_rescue_follow_the_state_machine() {
             let any = Status::ALL.to_vec();
             match event {
                 Event::Requeue => store.unclaim(vec![claimed.lease]).await.unwrap(),
-                Event::Cancel => drop(store.cancel_many(one, any, Cascade::Awaited).await.unwrap()),
-                Event::Retry => drop(store.retry_many(one, any, policies(), DropSteps::None).await.unwrap()),
+                Event::Cancel => {
+                    drop(store.cancel_many(WriteContext::local(), one, any, Cascade::Awaited).await.unwrap())
+                }
+                Event::Retry => {
+                    drop(store.retry_many(WriteContext::local(), one, any, policies(), DropSteps::None).await.unwrap())
+                }
                 _ => drop(store.rescue(EXPIRED, 9).await.unwrap()),
             }
             let after = queue.job(&claimed.id).await;
@@ -63,7 +68,7 @@ async fn only_a_running_job_can_be_renewed_or_save_progress() {
         let before = queue.job(&claimed.id).await;
         queue.store.renew(vec![claimed.lease.clone()]).await.unwrap();
         let update = Progress { lease: claimed.lease, lines: vec![], progress: Some((7, "so far".into())) };
-        queue.store.save_progress(vec![update]).await.unwrap();
+        queue.store.save_progress(WriteContext::local(), vec![update]).await.unwrap();
         assert_eq!(queue.job(&claimed.id).await != before, status == Status::Running, "{status}");
     }
 }
@@ -98,7 +103,7 @@ async fn another_worker_cannot_use_a_valid_token() {
         assert_eq!((queue.job(&held.id).await, queue.outcomes(&held.id).await), before, "{event:?}");
     }
     let update = Progress { lease: other.clone(), lines: vec![line("no")], progress: Some((1, "no".into())) };
-    queue.store.save_progress(vec![update]).await.unwrap();
+    queue.store.save_progress(WriteContext::local(), vec![update]).await.unwrap();
     queue.store.unclaim(vec![other.clone()]).await.unwrap();
     let stale = [StaleLease { lease: other.clone(), cancelled: false }];
     assert_eq!(queue.store.renew(vec![other.clone()]).await.unwrap(), stale);
@@ -112,12 +117,14 @@ async fn apply_event(queue: &Queue, event: Event, id: &Id, end: Receipt) {
     match event {
         Event::Claim => drop(queue.claim(9).await),
         Event::Complete => drop(store.complete(end, "done".into(), vec![]).await.unwrap()),
-        Event::FailRetryably => drop(store.fail(end, failure(Next::Retry(Duration::ZERO))).await.unwrap()),
-        Event::FailPermanently => drop(store.fail(end, failure(Next::Dead)).await.unwrap()),
-        Event::Snooze => drop(store.snooze(end, DAY).await.unwrap()),
+        Event::FailRetryably => {
+            drop(store.fail(WriteContext::local(), end, failure(Next::Retry(Duration::ZERO))).await.unwrap())
+        }
+        Event::FailPermanently => drop(store.fail(WriteContext::local(), end, failure(Next::Dead)).await.unwrap()),
+        Event::Snooze => drop(store.snooze(WriteContext::local(), end, DAY).await.unwrap()),
         Event::Requeue => drop(store.requeue(end).await.unwrap()),
         Event::Abort => drop(store.abort_suspended(end.lease, "mistake".into()).await.unwrap()),
-        Event::Cancel => drop(store.cancel(id).await.unwrap()),
-        Event::Retry => drop(store.retry(id, policies(), DropSteps::None).await.unwrap()),
+        Event::Cancel => drop(store.cancel(WriteContext::local(), id).await.unwrap()),
+        Event::Retry => drop(store.retry(WriteContext::local(), id, policies(), DropSteps::None).await.unwrap()),
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jobq_queue::policy::limits::Gate;
-use jobq_queue::{Claim, Claims, Due, NewJob, Quota, Turn, Turns, TypeLimits};
+use jobq_queue::{Claim, Claims, Due, NewJob, Quota, Turn, Turns, TypeLimits, WriteContext};
 
 use super::limits::{max_running, rate};
 use super::tenants::name;
@@ -16,7 +16,7 @@ fn turn(served: u64, quota: Quota) -> Turn {
 
 impl Queue {
     async fn add_copies(&self, job: impl Fn() -> NewJob, count: usize) {
-        self.store.enqueue((0..count).map(|_| job()).collect()).await.unwrap();
+        self.store.enqueue(WriteContext::local(), (0..count).map(|_| job()).collect()).await.unwrap();
     }
 
     async fn claim_by_turns(&self, types: &[&str], slots: usize, tenants: &[(&str, Turn)]) -> Claims {
@@ -71,7 +71,7 @@ async fn the_types_of_a_tenant_share_a_rate_that_their_own_limits_cannot_refill(
 
     for total in [rate(3, 3 * HOUR, 1), plan, Quota::default()] {
         let limits = TypeLimits { total, per_group: Quota::default() };
-        queue.store.set_limits(vec![(job_type("acme.b"), limits)]).await.unwrap();
+        queue.store.set_limits(WriteContext::local(), vec![(job_type("acme.b"), limits)]).await.unwrap();
         let claims = queue.claim_by_turns(&both, 9, &free).await;
         assert_eq!((claims.jobs.len(), next_in(&claims, "acme.b")), (0, Ok(Some(HOUR))));
     }

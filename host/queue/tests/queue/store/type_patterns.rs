@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use jobq_queue::{
     Cascade, Deployed, Due, Filter, Key, NewDeployment, NewJob, NewSchedule, Order, PatternQuota, ScheduleRefusal,
-    Status, Tags, TypePattern,
+    Status, Tags, TypePattern, WriteContext,
 };
 
 use super::deployments::deployment;
@@ -62,23 +62,34 @@ pub(crate) async fn check_deployments(queue: &Queue) {
         assert_eq!(names, expected, "{text}");
 
         let new = deployment("new", 1);
-        let deploy = async |max| queue.store.deploy(NewDeployment { quota: quota(text, max), ..new.clone() }).await;
+        let deploy = async |max| {
+            queue.store.deploy(WriteContext::local(), NewDeployment { quota: quota(text, max), ..new.clone() }).await
+        };
         let count = expected.len() as u64;
         assert_eq!(deploy(count).await.unwrap(), Deployed::OverQuota, "{text}");
         assert_eq!(deploy(count + 1).await.unwrap(), Deployed::Stored, "{text}");
-        queue.store.undeploy(new.job_type, new.spec.digest).await.unwrap();
+        queue.store.undeploy(WriteContext::local(), new.job_type, new.spec.digest).await.unwrap();
     }
 }
 
 pub(crate) async fn check_schedules(queue: &Queue) {
     for (number, name) in TYPES.iter().enumerate() {
-        queue.store.put_schedule(new_schedule(&number.to_string(), name)).await.unwrap().unwrap();
+        queue
+            .store
+            .put_schedule(WriteContext::local(), new_schedule(&number.to_string(), name))
+            .await
+            .unwrap()
+            .unwrap();
     }
     for (text, expected) in MATCHES {
         let new = |max| NewSchedule { quota: Some(quota(text, max)), ..new_schedule("new", "new") };
         let count = expected.len() as u64;
-        assert_eq!(queue.store.put_schedule(new(count)).await.unwrap(), Err(ScheduleRefusal::OverQuota), "{text}");
-        assert_eq!(queue.store.put_schedule(new(count + 1)).await.unwrap(), Ok(true), "{text}");
+        assert_eq!(
+            queue.store.put_schedule(WriteContext::local(), new(count)).await.unwrap(),
+            Err(ScheduleRefusal::OverQuota),
+            "{text}"
+        );
+        assert_eq!(queue.store.put_schedule(WriteContext::local(), new(count + 1)).await.unwrap(), Ok(true), "{text}");
         queue.store.delete_schedule("new", None).await.unwrap().unwrap();
     }
 }
@@ -165,10 +176,14 @@ async fn a_pattern_narrows_a_search_by_an_index() {
 #[test]
 async fn a_bulk_change_by_pattern_leaves_other_types_alone() {
     let queue = Queue::fresh();
-    queue.store.enqueue(TYPES.map(job).into()).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), TYPES.map(job).into()).await.unwrap();
     let (text, expected) = MATCHES[0];
     let selected = queue.store.select(Filter { job_type: Some(text.into()), ..Filter::default() }).await.unwrap();
-    queue.store.cancel_many(selected.jobs, vec![Status::Pending], Cascade::Awaited).await.unwrap();
+    queue
+        .store
+        .cancel_many(WriteContext::local(), selected.jobs, vec![Status::Pending], Cascade::Awaited)
+        .await
+        .unwrap();
     for job in queue.all().await {
         assert_eq!(job.status == Status::Cancelled, expected.contains(&job.job_type.as_str()), "{}", job.job_type);
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Job, Next, Outcome, Status};
+use jobq_queue::{Job, Next, Outcome, Status, WriteContext};
 
 use super::{Queue, failure, job, receipt};
 
@@ -23,7 +23,7 @@ async fn an_unclaimed_job_has_no_trace_of_the_claim_but_its_token() {
 async fn an_unclaimed_job_keeps_its_earlier_attempts() {
     let queue = Queue::fresh();
     let first = queue.running().await;
-    queue.store.fail(receipt(&first), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    queue.store.fail(WriteContext::local(), receipt(&first), failure(Next::Retry(Duration::ZERO))).await.unwrap();
     let before = queue.job(&first.id).await;
     let second = queue.claim(1).await.remove(0);
     queue.store.unclaim(vec![second.lease.clone()]).await.unwrap();

@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_harness::TIMEOUT;
-use jobq_queue::{Activity, Claim, Claimed, ManualClock, Next, Receipt, Retention, Status, Timestamp, Usage};
+use jobq_queue::{
+    Activity, Claim, Claimed, ManualClock, Next, Receipt, Retention, Status, Timestamp, Usage, WriteContext,
+};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -43,7 +45,10 @@ impl Queue {
     /// Completes one job of each type.
     pub(crate) async fn run_each(&self, types: &[impl AsRef<str>]) {
         for types in types.chunks(100) {
-            self.store.enqueue(types.iter().map(|name| job(name.as_ref())).collect()).await.unwrap();
+            self.store
+                .enqueue(WriteContext::local(), types.iter().map(|name| job(name.as_ref())).collect())
+                .await
+                .unwrap();
             let wants = types.iter().map(|name| want(name.as_ref(), 1)).collect();
             let claims = self.store.claim(Claim { wants, ..claim("work", types.len()) }).await.unwrap();
             assert_eq!(claims.jobs.len(), types.len());
@@ -67,13 +72,13 @@ impl Queue {
 #[test]
 async fn attempts_with_any_outcome_count() {
     let (queue, _clock, day) = at_midnight();
-    queue.store.enqueue((0..5).map(|_| job("work")).collect()).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), (0..5).map(|_| job("work")).collect()).await.unwrap();
     let claimed = queue.claim(5).await;
     assert_eq!(queue.usage(day).await, []);
 
     queue.store.complete(timed(&claimed[0]), String::new(), vec![job("next")]).await.unwrap();
-    queue.store.fail(timed(&claimed[1]), failure(Next::Dead)).await.unwrap();
-    queue.store.snooze(timed(&claimed[2]), DAY).await.unwrap();
+    queue.store.fail(WriteContext::local(), timed(&claimed[1]), failure(Next::Dead)).await.unwrap();
+    queue.store.snooze(WriteContext::local(), timed(&claimed[2]), DAY).await.unwrap();
     queue.store.requeue(timed(&claimed[3])).await.unwrap();
     queue.store.unclaim(vec![claimed[4].lease.clone()]).await.unwrap();
     assert_eq!(queue.usage(day).await, [usage(day, "work", 4)]);
@@ -85,7 +90,7 @@ async fn an_attempt_counts_once_however_often_its_end_is_reported() {
     let completed = queue.running().await;
     let cancelled = queue.running().await;
     queue.store.started(&cancelled.lease);
-    queue.store.cancel(&cancelled.id).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &cancelled.id).await.unwrap();
     for claimed in [&completed, &cancelled, &completed, &cancelled] {
         queue.store.complete(timed(claimed), String::new(), vec![]).await.unwrap();
     }
@@ -182,8 +187,9 @@ async fn a_sum_that_is_too_large_stops_growing() {
 async fn an_attempt_is_counted_even_if_its_job_is_cancelled_and_deleted_first() {
     let (queue, _clock, day) = at_midnight();
     let claimed = queue.running().await;
-    queue.store.cancel(&claimed.id).await.unwrap();
-    let deleted = queue.store.delete_many(vec![claimed.lease.job], vec![Status::Cancelled]).await.unwrap();
+    queue.store.cancel(WriteContext::local(), &claimed.id).await.unwrap();
+    let deleted =
+        queue.store.delete_many(WriteContext::local(), vec![claimed.lease.job], vec![Status::Cancelled]).await.unwrap();
     assert_eq!(deleted.deleted, 1);
     queue.store.complete(timed(&claimed), "done".into(), vec![]).await.unwrap();
     assert_eq!(queue.usage(day).await, [usage(day, "work", 1)]);

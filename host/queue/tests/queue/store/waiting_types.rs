@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_queue::{Claim, Dependency, Due, Group, Id, NewJob, Next, Priority, Status};
+use jobq_queue::{Claim, Dependency, Due, Group, Id, NewJob, Next, Priority, Status, WriteContext};
 
 use super::type_patterns::pattern;
 use super::{DAY, HOUR, Queue, claim, failure, job, job_type, next_in, receipt, want};
@@ -64,7 +64,7 @@ async fn a_type_is_due_with_its_earliest_job_of_any_priority_or_group() {
         waiting("priorities-due", Priority::MAX, None, DAY),
         waiting("priorities-due", Priority::MIN, None, NOW),
     ];
-    queue.store.enqueue(jobs).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), jobs).await.unwrap();
     let mut due = vec!["groups-due", "priorities-due"];
     for next in ["groups", "mixed", "priorities"] {
         let waiting = queue.store.waiting_types().await.unwrap();
@@ -80,10 +80,14 @@ async fn a_type_is_due_with_its_earliest_job_of_any_priority_or_group() {
 async fn a_job_that_is_retried_or_snoozed_is_not_due_before_its_time() {
     let (queue, _clock) = Queue::with_clock();
     for group in [None, Some("a")] {
-        queue.store.enqueue(vec![waiting("work", 0, group, NOW), waiting("work", 0, group, NOW)]).await.unwrap();
+        queue
+            .store
+            .enqueue(WriteContext::local(), vec![waiting("work", 0, group, NOW), waiting("work", 0, group, NOW)])
+            .await
+            .unwrap();
         let claimed = queue.claim(2).await;
-        queue.store.snooze(receipt(&claimed[0]), DAY).await.unwrap();
-        queue.store.fail(receipt(&claimed[1]), failure(Next::Retry(HOUR))).await.unwrap();
+        queue.store.snooze(WriteContext::local(), receipt(&claimed[0]), DAY).await.unwrap();
+        queue.store.fail(WriteContext::local(), receipt(&claimed[1]), failure(Next::Retry(HOUR))).await.unwrap();
         assert_eq!(queue.delays().await, delays([(LATER, HOUR)]), "{group:?}");
     }
 }
@@ -94,10 +98,10 @@ async fn a_due_job_is_found_behind_any_number_of_future_ones() {
     for number in 1..=40 {
         let group = format!("a{number}");
         let future = vec![waiting("groups", 0, Some(&group), DAY), waiting("priorities", number, None, DAY)];
-        queue.store.enqueue(future).await.unwrap();
+        queue.store.enqueue(WriteContext::local(), future).await.unwrap();
     }
     let due = vec![waiting("groups", 0, Some("z"), NOW), waiting("priorities", 0, None, NOW)];
-    queue.store.enqueue(due).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), due).await.unwrap();
     queue.add(waiting("work", 0, Some("a"), HOUR)).await;
     assert_eq!(queue.delays().await, delays([("groups", NOW), ("priorities", NOW)]));
 }
@@ -106,7 +110,7 @@ async fn a_due_job_is_found_behind_any_number_of_future_ones() {
 async fn a_type_with_many_future_groups_is_not_due_once_a_claim_has_seen_them() {
     let (queue, _clock) = Queue::with_clock();
     let future = (0..40).map(|number| waiting("work", 0, Some(&number.to_string()), HOUR));
-    queue.store.enqueue(future.collect()).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), future.collect()).await.unwrap();
     assert!(queue.claim(1).await.is_empty());
     assert_eq!(queue.delays().await, delays([(LATER, HOUR)]));
 }
@@ -116,7 +120,7 @@ async fn a_blocked_job_appears_after_its_parent_has_finished_and_any_claim_has_r
     let (queue, _clock) = Queue::with_clock();
     let has_changed_parents = async || queue.store.waiting_types().await.unwrap().has_changed_parents;
     let parent = job("work");
-    queue.store.enqueue(vec![parent.clone(), blocked("child", &parent.id)]).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), vec![parent.clone(), blocked("child", &parent.id)]).await.unwrap();
     let claimed = queue.claim(1).await.remove(0);
     assert_eq!(queue.delays().await, delays([]));
     assert!(!has_changed_parents().await);
@@ -134,7 +138,7 @@ async fn waiting_jobs_of_every_kind_are_counted_up_to_the_limit() {
     queue.in_state_of_type("acme.a", Status::Running).await;
     queue.add(waiting("acme.a", 0, Some("a"), NOW)).await;
     let snoozed = queue.store.claim(claim("acme.a", 1)).await.unwrap().jobs.remove(0);
-    queue.store.snooze(receipt(&snoozed), DAY).await.unwrap();
+    queue.store.snooze(WriteContext::local(), receipt(&snoozed), DAY).await.unwrap();
     let parent = queue.add(job("work")).await;
     let jobs = vec![
         waiting("acme.a", 0, None, NOW),
@@ -143,7 +147,7 @@ async fn waiting_jobs_of_every_kind_are_counted_up_to_the_limit() {
         waiting("acme.d", 0, Some("a"), DAY),
         blocked("acme.e", &parent),
     ];
-    queue.store.enqueue(jobs).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), jobs).await.unwrap();
     for limit in (0..8).chain([u64::MAX]) {
         assert_eq!(queue.store.count_waiting(pattern("acme.*"), limit).await.unwrap(), limit.min(6));
     }
@@ -158,7 +162,7 @@ async fn a_claim_for_many_types_finds_due_jobs_and_children_and_knows_when_to_re
     let many = || Claim { wants: (0..50).map(|number| want(&format!("t{number}"), 9)).collect(), ..claim("t0", 9) };
     let parent = job("t1");
     let jobs = vec![parent.clone(), blocked("t2", &parent.id), waiting("t3", 0, Some("a"), HOUR), job("unwanted")];
-    queue.store.enqueue(jobs).await.unwrap();
+    queue.store.enqueue(WriteContext::local(), jobs).await.unwrap();
 
     let claims = queue.store.claim(many()).await.unwrap();
     assert_eq!((claims.jobs.len(), claims.exhausted.len()), (1, 50));

@@ -135,7 +135,7 @@ impl World<'_> {
     fn cancel(&mut self, nth: usize, retry_after: Option<Duration>) {
         let running = self.table.running().nth(nth).map(|job| job.id.clone());
         let Some(id) = running.or_else(|| self.ids.last().cloned()) else { return };
-        self.table.cancel(&id, jobq_queue::Cascade::Awaited, self.timestamp());
+        self.table.cancel(&id, jobq_queue::Cascade::Awaited, "operator", self.timestamp());
         self.notify_all();
         if let Some(pause) = retry_after {
             self.schedule(self.now + pause, WorldEvent::Retry(id));
@@ -143,7 +143,7 @@ impl World<'_> {
     }
 
     pub(super) fn retry(&mut self, id: &Id) {
-        self.table.retry(id, &self.policies, &DropSteps::None, self.timestamp());
+        self.table.retry(id, &self.policies, &DropSteps::None, "operator", self.timestamp());
         self.notify_all();
     }
 
