@@ -1,8 +1,9 @@
 //! Erasing a tenant leaves nothing but its usage.
 
 use std::fs;
-use std::io::Read as _;
+use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
+use std::process::{Command, Stdio};
 
 use jobq_harness::{Backend, TIMEOUT, eventually};
 use serde_json::{Value, json};
@@ -104,6 +105,26 @@ fn another_daemon_finishes_an_erasure_after_a_crash() {
     eventually("the erasure", || (!database_contains(&project, MARKER)).then_some(()));
     let tenants = "SELECT count(*) FROM jobs__tenants WHERE name <> ''";
     eventually("the tenant to go", || (project.count(tenants) == 0).then_some(()));
+}
+
+#[test]
+fn a_command_that_began_before_an_erasure_adds_no_job_after_it() {
+    let served = start("");
+    served.sign_up("acme").deploy("acme.a", &returning("1"));
+    let project = &served.project;
+    assert!(Command::new("mkfifo").arg(project.path("jobs")).status().unwrap().success());
+    let command = project.command(&["enqueue", "--bulk", "jobs"]).stderr(Stdio::piped()).spawn().unwrap();
+    // Opening the pipe waits for the command to open it too, which it does after it has read the tenants.
+    let mut pipe = fs::File::options().write(true).open(project.path("jobs")).unwrap();
+
+    served.root().expect(204, "DELETE", "/v1/tenants/acme", &Value::Null);
+    pipe.write_all(br#"{"type": "acme.a"}"#).unwrap();
+    drop(pipe);
+
+    let output = command.wait_with_output().unwrap();
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && error.contains("the tenant `acme` has been erased"), "{error}");
+    assert_eq!(project.count("SELECT count(*) FROM jobs"), 0);
 }
 
 #[test]

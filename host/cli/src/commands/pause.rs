@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use jobq_daemon::api::fleet::pauses::{PauseObject, check_reason, describe, require_known_to_pause};
-use jobq_queue::{JobType, OpenMode, PauseScope};
+use jobq_daemon::api::jobs::authorize::owners;
+use jobq_queue::{JobType, OpenMode, PauseScope, WriteContext};
 
 use crate::args::parse;
 use crate::context::Context;
@@ -53,13 +54,15 @@ impl Selector {
 
 pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     let settings = context.queue_settings()?;
+    context.read_tenants(&settings);
     let store = context.open(&settings, OpenMode::Existing)?;
     let scope = args.which.scope();
+    let write = WriteContext::local().requiring(owners([scope.as_str()], &settings));
     context.block_on(async {
         if let PauseScope::Type(job_type) = &scope {
             require_known_to_pause(job_type, None, &settings, &*store).await?;
         }
-        let pause = store.pause(WriteContext::local(), scope.clone(), args.length, args.reason).await?;
+        let pause = store.pause(&write, scope.clone(), args.length, args.reason).await?;
         let is_unchanged = args.length.is_some_and(|length| pause.until != Some(pause.since.after(length)));
         let now = if is_unchanged { store.now() } else { pause.since };
         output::one(context.format(), &PauseObject::of(&scope, &pause), || describe(&scope.to_string(), &pause, now))?;

@@ -6,6 +6,7 @@ use hyper::Method;
 use jobq_config::Settings;
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::format::when;
+use jobq_daemon::api::jobs::authorize::owners;
 use jobq_daemon::api::jobs::new_job::EnqueuedObject;
 use jobq_daemon::api::new_schedule::ScheduleFields;
 use jobq_daemon::api::schedules::{ScheduleObject, find, run_now};
@@ -233,7 +234,11 @@ fn render_text(rows: &[ScheduleObject], now: Timestamp) -> String {
 fn enqueue_now(name: &str, settings: &Settings, context: &Context) -> anyhow::Result<Code> {
     context.read_tenants(settings);
     let store = context.open(settings, OpenMode::Existing)?;
-    let result = context.block_on(async { Ok(run_now(&*store, WriteContext::local(), name, settings).await?) })?;
+    let result = context.block_on(async {
+        let schedule = find(&*store, name, settings).await?;
+        let tenants = owners([schedule.spec.job_type.as_str()], settings);
+        Ok(run_now(&*store, &WriteContext::local().requiring(tenants), name, settings).await?)
+    })?;
     if let Enqueued::Duplicate(id) = &result {
         print_stderr(format!("`{name}` must not overlap, and job {id} is unfinished; nothing was added"));
     }

@@ -1,6 +1,5 @@
 //! The state that request handlers share: the queue, the settings, and whether the daemon is stopping.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jobq_config::Settings;
@@ -17,6 +16,7 @@ use super::feed::Feed;
 use super::limits::backlog::Backlog;
 use super::limits::capacity::Capacity;
 use super::limits::unsent::Unsent;
+use crate::api::jobs::authorize::owners;
 use crate::api::jobs::change::Queue;
 use crate::api::jobs::dead_groups::DeadGroups;
 use crate::api::status::count;
@@ -154,10 +154,7 @@ impl App {
         if let Some(tenant) = token.and_then(TenantName::of_token) {
             return vec![tenant];
         }
-        let settings = self.settings();
-        let owners = types.into_iter().filter_map(|job_type| settings.worker.job_types.tenant_of(job_type));
-        let names: BTreeSet<TenantName> = owners.map(|tenant| tenant.name.clone()).collect();
-        names.into_iter().collect()
+        owners(types, &self.settings())
     }
 
     /// Returns the current settings. A later reload doesn't change the returned value.

@@ -1,8 +1,9 @@
 //! Authorises the jobs of one request, after looking up the parents that they name.
 
 use jobq_config::Settings;
-use jobq_queue::{Inspector, NewJob, StoreError};
+use jobq_queue::{Inspector, NewJob, StoreError, TenantName};
 use jobq_worker::authorization::{Caller, Denial, Facts, Parent, authorize};
+use std::collections::BTreeSet;
 use thiserror::Error;
 
 use crate::api::{Code, Failure, RequestError};
@@ -16,6 +17,14 @@ pub enum AuthorizeError {
     /// A parent couldn't be looked up.
     #[error(transparent)]
     Store(#[from] StoreError),
+}
+
+/// Returns the tenants that own `types`. A write that adds something to those types must
+/// [require](jobq_queue::WriteContext::required_tenants) them.
+pub fn owners<'t>(types: impl IntoIterator<Item = &'t str>, settings: &Settings) -> Vec<TenantName> {
+    let tenants = types.into_iter().filter_map(|job_type| settings.worker.job_types.tenant_of(job_type));
+    let names: BTreeSet<TenantName> = tenants.map(|tenant| tenant.name.clone()).collect();
+    names.into_iter().collect()
 }
 
 /// Checks that `caller` may create all of `jobs`. A job may name an earlier one as its parent.
