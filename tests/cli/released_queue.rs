@@ -41,18 +41,8 @@ fn run(project: &TestProject, args: &[&str]) -> String {
 }
 
 #[test]
-fn the_jobs_of_0_2_0_finish_with_a_rebuilt_guest() {
-    finish_jobs(&restore("0.2.0", "jobs"));
-}
-
-#[test]
 fn the_jobs_of_0_3_0_finish() {
     finish_jobs(&restore("0.3.0", "jobs"));
-}
-
-#[test]
-fn a_deployment_of_0_2_0_keeps_its_secret_its_schedule_and_its_waiting_job() {
-    finish_deployed_job(&restore("0.2.0", "deployed"));
 }
 
 #[test]

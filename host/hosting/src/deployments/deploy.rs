@@ -374,8 +374,8 @@ fn changes(old: Option<&DeploymentSpec>, new: &DeploymentSpec, has_same_secret: 
         changes.push(format!("secrets.{name}"));
     }
 
-    // The digest can differ even if no value does: the secrets were encrypted with a new key, or the migration removed
-    // `trial` from the stored settings.
+    // The digest can differ even if no value does: the secrets were encrypted with a new key, or the stored settings
+    // aren't the text that the old digest covers.
     if changes.is_empty()
         && let Some(old) = old
         && old.digest != new.digest

@@ -27,8 +27,7 @@ pub struct StepRecord {
     pub size: Option<u64>,
     /// The position among the job's steps, in the order in which they were first begun.
     pub position: u32,
-    /// The place of the step's outcome in the order in which the handler received outcomes. Version 0.2.0 didn't store
-    /// one for every outcome.
+    /// The place of the step's outcome in the order in which the handler received outcomes, if it has one.
     pub turn: Option<u32>,
     /// Why the latest try failed.
     pub error: Option<String>,

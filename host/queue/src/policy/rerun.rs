@@ -58,7 +58,7 @@ fn ancestors<'a>(steps: &'a [StepRecord], step: &'a StepRecord) -> impl Iterator
 ///
 /// Handlers don't report races, so this can also return `true` if the two only ran concurrently.
 fn may_hide(steps: &[StepRecord], earlier: &StepRecord, step: &StepRecord) -> bool {
-    // Version 0.2.0 didn't store parents. Two steps that it recorded may be nested if they overlap.
+    // The marker of a patch doesn't name its parent, so it may be inside any step that it overlaps.
     let knows_parent = step.parent.as_deref() != Some("");
     // Any other overlap of two steps is allowed, so that the operator doesn't have to repeat a concurrent one.
     if knows_parent && !earlier.is_wait() && !step.is_wait() {

@@ -63,10 +63,10 @@ pub enum OpenError {
         /// The queue's table.
         table: TableName,
     },
-    /// The table is older than jobq 0.2.0, so this version can't upgrade it. Nothing was changed.
+    /// The table is older than jobq 0.3.0, so this version can't upgrade it. Nothing was changed.
     #[error(
-        "queue `{table}` has schema version {version}, which is older than jobq 0.2.0 and can't be upgraded directly\n\
-         hint: open it once with jobq 0.2.0, for example with `jobq list`, and then try again"
+        "queue `{table}` has schema version {version}, which is older than jobq 0.3.0 and can't be upgraded directly\n\
+         hint: upgrade it with `jobq migrate` of jobq 0.3.0 first, as the changelog of that release describes"
     )]
     TooOld {
         /// The queue's table.

@@ -309,8 +309,7 @@ pub struct RecordedStep {
     pub is_wait: bool,
     /// Whether the step or wait has a value or a final failure.
     pub is_settled: bool,
-    /// The place of its outcome in the order in which the handler received outcomes. Version 0.2.0 didn't store one for
-    /// every outcome.
+    /// The place of its outcome in the order in which the handler received outcomes, if it has one.
     pub turn: Option<u32>,
     /// Whether a try of the step neither finished nor failed.
     pub was_interrupted: bool,

@@ -192,7 +192,7 @@ pub fn outcome(StoredStep { record, value, details }: StoredStep) -> Option<Step
     if !record.is_settled() {
         return None;
     }
-    // The details that version 0.2.0 stored have another form.
+    // A step stays failed even if its details can't be read.
     let parsed = details.and_then(|details| serde_json::from_str(&details).ok());
     let from_text = || StepFailure { message: record.error.unwrap_or_default(), ..StepFailure::default() };
     Some(StepState::Failed(parsed.unwrap_or_else(from_text)))

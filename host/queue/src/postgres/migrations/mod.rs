@@ -11,17 +11,17 @@ use crate::OpenMode;
 const SCHEMA: &str = include_str!("schema.sql");
 
 /// Upgrades a queue from the schema version `PREVIOUS` to `LATEST`.
-const MIGRATION: &str = include_str!("from_0_2_0.sql");
+const MIGRATION: &str = include_str!("from_0_3_0.sql");
 
-/// The schema version of jobq 0.2.0. Older queues are refused.
-const PREVIOUS: i64 = 18;
+/// The schema version of jobq 0.3.0. Older queues are refused.
+const PREVIOUS: i64 = 19;
 
 const LATEST: i64 = PREVIOUS + 1;
 
 /// The lowest schema version that a release of jobq must know in order to use the fully migrated tables. As long as
 /// this number stays the same, old daemons can keep running during an upgrade. A migration that breaks the previous
 /// release must raise this number, and must refuse to run while older daemons do.
-const COMPATIBLE_WITH: i64 = 19;
+const COMPATIBLE_WITH: i64 = 20;
 
 /// Creates the PostgreSQL schema and its table `jobq_queues`, which lists the queues in it with their versions.
 ///
@@ -66,8 +66,8 @@ BEGIN
 IF stored_version IS NULL THEN
 {create}
 ELSIF stored_version < {previous} THEN
-  RAISE EXCEPTION 'queue `{jobs}` is older than jobq 0.2.0 and cannot be upgraded directly'
-    USING HINT = 'first run the SQL that `jobq schema` of jobq 0.2.0 prints';
+  RAISE EXCEPTION 'queue `{jobs}` is older than jobq 0.3.0 and cannot be upgraded directly'
+    USING HINT = 'first run the SQL that `jobq schema` of jobq 0.3.0 prints';
 ELSIF stored_version = {previous} THEN
 {migrate}
 ELSE

@@ -1,4 +1,4 @@
--- The tables of a new queue. from_0_2_0.sql must give an upgraded queue the same ones, with columns in the same order.
+-- The tables of a new queue. from_0_3_0.sql must give an upgraded queue the same ones, with columns in the same order.
 --
 -- The SQL is written for a queue named `jobs`. jobq replaces that prefix in every quoted name with the queue's schema
 -- and name. Index and trigger names can't have a schema, so they use a placeholder in braces, which stands for the name
@@ -204,7 +204,7 @@ CREATE TABLE "jobs__steps" (
   value       bytea,                                  -- NULL until it is finished
   waits_for   text COLLATE "C",                       -- signal, jobs or sleep for a wait; backoff between two tries
   deadline    timestamptz(3),                         -- when a sleep or backoff ends or a signal times out; NULL: never
-  -- The place of the step's outcome in the order in which the handler received outcomes. 0.2.0 left some NULL.
+  -- The place of the step's outcome in the order in which the handler received outcomes.
   turn        bigint,
   -- Why the latest try failed, as text and as JSON. The failure is final if finished_at is set.
   error       text,

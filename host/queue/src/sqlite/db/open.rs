@@ -143,6 +143,8 @@ fn connect(options: &QueueOptions) -> Result<Connection, OpenError> {
         // This must be set before the first write. After that, only `VACUUM` can change it.
         lock_wait.retry(|| connection.pragma_update(None, "auto_vacuum", "INCREMENTAL"))?;
     }
+    // Setting the journal mode writes to the file, and a queue that is refused must stay as it is.
+    migrations::check_version(&connection, options)?;
     lock_wait.retry(|| connection.query_row("PRAGMA journal_mode = wal", [], |_| Ok(())))?;
     read_back(&connection, "journal_mode", "wal".to_owned())?;
     let synchronous = match options.durability {

@@ -16,10 +16,10 @@ use crate::{Daemon, OpenMode, Timestamp};
 const SCHEMA: &str = include_str!("schema.sql");
 
 /// Upgrades a queue from the schema version `PREVIOUS` to `LATEST`.
-const MIGRATION: &str = include_str!("from_0_2_0.sql");
+const MIGRATION: &str = include_str!("from_0_3_0.sql");
 
-/// The schema version of jobq 0.2.0. Older queues are refused.
-const PREVIOUS: i64 = 30;
+/// The schema version of jobq 0.3.0. Older queues are refused.
+const PREVIOUS: i64 = 31;
 
 const LATEST: i64 = PREVIOUS + 1;
 
@@ -56,6 +56,15 @@ pub fn schema(table: &TableName) -> String {
     let register = format!("INSERT INTO jobq_queues (table_name, version) VALUES ('{table}', {LATEST})");
     let tables = table.put_into(SCHEMA);
     format!("BEGIN IMMEDIATE;{REGISTRY};\n{tables}\n{register};\nCOMMIT;\n")
+}
+
+/// Fails if the queue exists, and is too old or too new for this version of jobq. It writes nothing.
+pub(super) fn check_version(connection: &Connection, options: &QueueOptions) -> Result<(), OpenError> {
+    let table = &options.table;
+    match LockWait::to_open(options.busy_timeout).retry(|| table_state(connection, table))? {
+        TableState::Queue(version) => check_supported(table.clone(), version),
+        TableState::Missing | TableState::Unrelated | TableState::Dropped => Ok(()),
+    }
 }
 
 /// Creates or upgrades the queue's tables in one transaction. Takes the write lock only if there is something to do.
@@ -107,9 +116,18 @@ fn version(connection: &Connection, table: &TableName, mode: OpenMode) -> Result
         TableState::Unrelated if is_importable(connection, &table)? => Err(OpenError::ImportableTable { table }),
         TableState::Unrelated => Err(OpenError::UnrelatedTable { table }),
         TableState::Dropped => Err(OpenError::DroppedTable { table }),
-        TableState::Queue(version @ ..PREVIOUS) => Err(OpenError::TooOld { table, version }),
-        TableState::Queue(version @ PREVIOUS..=LATEST) => Ok(Some(version)),
-        TableState::Queue(version) => Err(OpenError::Newer { table, version, known: LATEST }),
+        TableState::Queue(version) => {
+            check_supported(table, version)?;
+            Ok(Some(version))
+        }
+    }
+}
+
+fn check_supported(table: TableName, version: i64) -> Result<(), OpenError> {
+    match version {
+        ..PREVIOUS => Err(OpenError::TooOld { table, version }),
+        PREVIOUS..=LATEST => Ok(()),
+        _ => Err(OpenError::Newer { table, version, known: LATEST }),
     }
 }
 

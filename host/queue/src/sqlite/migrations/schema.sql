@@ -1,4 +1,4 @@
--- The tables of a new queue. from_0_2_0.sql must give an upgraded queue the same ones, with columns in the same order.
+-- The tables of a new queue. from_0_3_0.sql must give an upgraded queue the same ones, with columns in the same order.
 --
 -- The SQL is written for a queue named `jobs`. jobq replaces that prefix in every quoted name with the queue's name.
 --
@@ -199,7 +199,7 @@ CREATE TABLE "jobs__steps" (
   value       BLOB,                                   -- NULL until it is finished; may be long
   waits_for   TEXT,                                   -- signal, jobs or sleep for a wait; backoff between two tries
   deadline    INTEGER,                                -- when a sleep or backoff ends or a signal times out; NULL: never
-  -- The place of the step's outcome in the order in which the handler received outcomes. 0.2.0 left some NULL.
+  -- The place of the step's outcome in the order in which the handler received outcomes.
   turn        INTEGER,
   -- Why the latest try failed, as text and as JSON. The failure is final if finished_at is set.
   error       TEXT,

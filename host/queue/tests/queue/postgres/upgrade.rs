@@ -1,4 +1,4 @@
-//! Upgrades of the queue that jobq 0.2.0 saved, and daemons of different versions on one queue.
+//! Upgrades of the queue that jobq 0.3.0 saved, and daemons of different versions on one queue.
 
 use std::fs;
 
@@ -52,12 +52,12 @@ async fn migrate(admin: &Client, options: &PostgresOptions, older: i64) {
     admin.batch_execute(&sql).await.unwrap();
 }
 
-/// Loads the queue that jobq 0.2.0 saved into the schema of `options`.
-pub(super) fn restore_0_2_0(options: &PostgresOptions) {
-    let dump = fs::read_to_string(repository().join("tests/upgrade/0.2.0/postgres.sql")).unwrap();
+/// Loads the queue that jobq 0.3.0 saved into the schema of `options`.
+pub(super) fn restore_0_3_0(options: &PostgresOptions) {
+    let dump = fs::read_to_string(repository().join("tests/upgrade/0.3.0/postgres.sql")).unwrap();
     let name = options.schema.as_str();
     // The dump has the report of a killed daemon, which must not look recent whatever this machine's clock says.
-    let script = format!("{} UPDATE {name}.jobs__daemons SET seen_at = 'epoch'", dump.replace("release_0_2_0", name));
+    let script = format!("{} UPDATE {name}.jobs__daemons SET seen_at = 'epoch'", dump.replace("release_0_3_0", name));
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, script).unwrap();
     let output = postgres::psql().args([url(), "--set=ON_ERROR_STOP=1", "--file"]).arg(file.path()).output();
@@ -65,10 +65,10 @@ pub(super) fn restore_0_2_0(options: &PostgresOptions) {
     assert!(output.status.success(), "{output:?}");
 }
 
-/// Returns a queue of jobq 0.2.0, and a connection that has the queue's schema as its search path.
-pub(crate) async fn queue_of_0_2_0() -> (PostgresOptions, Client) {
+/// Returns a queue of jobq 0.3.0, and a connection that has the queue's schema as its search path.
+pub(crate) async fn queue_of_0_3_0() -> (PostgresOptions, Client) {
     let options = options();
-    restore_0_2_0(&options);
+    restore_0_3_0(&options);
     let admin = connect(url(), "jobq").await;
     admin.batch_execute(&format!("SET search_path = {}", options.schema)).await.unwrap();
     (options, admin)
@@ -97,7 +97,7 @@ async fn definitions(options: &PostgresOptions) -> Vec<String> {
 
 #[test]
 async fn a_new_queue_has_the_schema_of_an_upgraded_one() {
-    let (upgraded, admin) = queue_of_0_2_0().await;
+    let (upgraded, admin) = queue_of_0_3_0().await;
     open(&upgraded).unwrap();
     let expected = definitions(&upgraded).await;
     assert!(expected.len() > 300, "{expected:#?}");
@@ -118,27 +118,45 @@ async fn a_new_queue_has_the_schema_of_an_upgraded_one() {
     }
 }
 
+/// Returns the sorted rows of all tables in the connection's schema, as text.
+async fn rows(admin: &Client) -> Vec<String> {
+    let tables = "SELECT tablename::text FROM pg_tables WHERE schemaname = current_schema";
+    let mut rows = Vec::new();
+    for table in admin.query(tables, &[]).await.unwrap() {
+        let query = format!("SELECT stored::text FROM {} AS stored", table.get::<_, &str>(0));
+        rows.extend(admin.query(&query, &[]).await.unwrap().iter().map(|row| row.get::<_, String>(0)));
+    }
+    rows.sort();
+    rows
+}
+
 #[test]
-async fn a_queue_from_before_0_2_0_is_refused_and_left_unchanged() {
-    let (options, admin) = queue_of_0_2_0().await;
-    let downgrade = "UPDATE jobq_queues SET version = 17; ALTER TABLE jobq_queues DROP COLUMN compatible_with";
-    admin.batch_execute(downgrade).await.unwrap();
-    let before = definitions(&options).await;
+async fn a_queue_from_before_0_3_0_is_refused_and_left_unchanged() {
+    let last_release = "UPDATE jobq_queues SET version = 18, compatible_with = 18";
+    let much_older = "UPDATE jobq_queues SET version = 1; ALTER TABLE jobq_queues DROP COLUMN compatible_with";
+    for downgrade in [last_release, much_older] {
+        let (options, admin) = queue_of_0_3_0().await;
+        admin.batch_execute(downgrade).await.unwrap();
+        let old_definitions = definitions(&options).await;
+        let old_rows = rows(&admin).await;
+        assert!(old_rows.iter().any(|row| row.contains("shop.order")), "{old_rows:?}");
 
-    let error = open(&options).map(drop).unwrap_err();
-    assert!(matches!(error, OpenError::TooOld { version: 17, .. }), "{error}");
-    assert!(error.to_string().contains("open it once with jobq 0.2.0"), "{error}");
+        for mode in [OpenMode::Create, OpenMode::Existing, OpenMode::ReadOnly] {
+            let error = PostgresStore::open(options.clone(), mode).map(drop).unwrap_err();
+            assert!(matches!(error, OpenError::TooOld { .. }), "{error}");
+            assert!(error.to_string().contains("upgrade it with `jobq migrate` of jobq 0.3.0 first"), "{error}");
+        }
+        let error = connect(url(), "jobq").await.batch_execute(&schema(&options)).await.unwrap_err();
+        assert!(error.as_db_error().unwrap().message().contains("older than jobq 0.3.0"), "{error:?}");
 
-    let error = connect(url(), "jobq").await.batch_execute(&schema(&options)).await.unwrap_err();
-    assert!(error.as_db_error().unwrap().message().contains("older than jobq 0.2.0"), "{error:?}");
-
-    assert_eq!(number(&admin, "SELECT version FROM jobq_queues").await, 17);
-    assert_eq!(definitions(&options).await, before);
+        assert_eq!(definitions(&options).await, old_definitions);
+        assert_eq!(rows(&admin).await, old_rows);
+    }
 }
 
 #[test]
 async fn the_application_keeps_its_rows_triggers_and_indexes() {
-    let (options, admin) = queue_of_0_2_0().await;
+    let (options, admin) = queue_of_0_3_0().await;
     let application = "
         CREATE TABLE invoices (job bigint REFERENCES jobs (seq) ON DELETE CASCADE);
         INSERT INTO invoices VALUES (2);
@@ -159,7 +177,7 @@ async fn the_application_keeps_its_rows_triggers_and_indexes() {
 
 #[test]
 async fn the_upgrade_waits_until_older_daemons_have_stopped() {
-    let (options, admin) = queue_of_0_2_0().await;
+    let (options, admin) = queue_of_0_3_0().await;
     let has_a_session = "SELECT pg_advisory_lock_shared(1785684598, session_key::int) FROM jobs__daemons";
     let is_reconnecting = "SELECT pg_advisory_unlock_all(); UPDATE jobs__daemons SET seen_at = now()";
     let is_behind_a_pooler = "UPDATE jobs__daemons SET session_key = NULL";
@@ -171,13 +189,13 @@ async fn the_upgrade_waits_until_older_daemons_have_stopped() {
         admin.batch_execute(daemon).await.unwrap();
         let error = open(&options).map(drop).unwrap_err().to_string();
         assert!(error.contains("while an older daemon is running: old\nhint: stop it first"), "{daemon}: {error}");
-        assert_eq!(number(&admin, "SELECT version FROM jobq_queues").await, 18);
+        assert_eq!(number(&admin, "SELECT version FROM jobq_queues").await, 19);
     }
 
     admin.batch_execute("DELETE FROM jobs__daemons").await.unwrap();
     open(&options).unwrap();
     let compatible_with = number(&admin, "SELECT compatible_with FROM jobq_queues").await;
-    assert!(compatible_with > 18, "a daemon of 0.2.0 must not start again");
+    assert!(compatible_with > 19, "a daemon of 0.3.0 must not start again");
 }
 
 #[test]
@@ -209,7 +227,7 @@ async fn the_printed_sql_brings_an_older_queue_up_to_date() {
     let options = options();
     let admin = connect(url(), "jobq").await;
     let sql = schema(&options);
-    restore_0_2_0(&options);
+    restore_0_3_0(&options);
     let reads = || PostgresStore::open(options.clone(), OpenMode::ReadOnly).map(drop);
     assert!(matches!(reads(), Err(OpenError::Older { .. })));
     admin.batch_execute(&sql).await.unwrap();

@@ -1,4 +1,4 @@
-//! Upgrades of the queue that jobq 0.2.0 saved.
+//! Upgrades of the queue that jobq 0.3.0 saved.
 
 use std::fs;
 
@@ -10,9 +10,9 @@ use jobq_queue::sqlite::{OpenError, OpenMode, SqliteStore, TableName, schema};
 use super::File;
 use crate::store::job;
 
-pub(crate) fn queue_of_0_2_0() -> File {
+pub(crate) fn queue_of_0_3_0() -> File {
     let file = File::new();
-    fs::copy(repository().join("tests/upgrade/0.2.0/sqlite.db"), file.path()).unwrap();
+    fs::copy(repository().join("tests/upgrade/0.3.0/sqlite.db"), file.path()).unwrap();
     // The file is a backup, so it isn't in WAL mode as a queue in use would be. It also has the report of a killed
     // daemon, which must not look recent whatever this machine's clock says.
     execute(&file, "PRAGMA journal_mode = wal; UPDATE jobs__daemons SET seen_at = 0");
@@ -31,7 +31,7 @@ fn number(file: &File, query: &str) -> i64 {
     file.external().query_row(query, [], |row| row.get(0)).unwrap()
 }
 
-pub(crate) fn texts(file: &File, query: &str) -> Vec<String> {
+fn texts(file: &File, query: &str) -> Vec<String> {
     let connection = file.external();
     let mut statement = connection.prepare(query).unwrap();
     statement.query_map([], |row| row.get(0)).unwrap().map(Result::unwrap).collect()
@@ -59,7 +59,7 @@ fn without_layout(sql: &str) -> String {
 
 #[test]
 async fn a_new_queue_has_the_schema_of_an_upgraded_one() {
-    let upgraded = queue_of_0_2_0();
+    let upgraded = queue_of_0_3_0();
     upgraded.store().close().await;
     let expected = definitions(&upgraded);
     assert!(expected.len() > 50, "{expected:#?}");
@@ -80,20 +80,25 @@ async fn a_new_queue_has_the_schema_of_an_upgraded_one() {
 }
 
 #[test]
-fn a_queue_from_before_0_2_0_is_refused_and_left_unchanged() {
-    let file = queue_of_0_2_0();
-    execute(&file, "UPDATE jobq_queues SET version = 29");
-    let before = fs::read(file.path()).unwrap();
+fn a_queue_from_before_0_3_0_is_refused_and_left_unchanged() {
+    for journal_mode in ["delete", "wal"] {
+        let file = queue_of_0_3_0();
+        execute(&file, &format!("UPDATE jobq_queues SET version = 30; PRAGMA journal_mode = {journal_mode}"));
+        let before = fs::read(file.path()).unwrap();
 
-    let error = refused(&file);
-    assert!(matches!(error, OpenError::TooOld { version: 29, .. }), "{error}");
-    assert!(error.to_string().contains("open it once with jobq 0.2.0"), "{error}");
-    assert!(fs::read(file.path()).unwrap() == before);
+        for mode in [OpenMode::Create, OpenMode::Existing, OpenMode::ReadOnly] {
+            let error = SqliteStore::open(file.options(), mode).map(drop).unwrap_err();
+            assert!(matches!(error, OpenError::TooOld { version: 30, .. }), "{error}");
+            assert!(error.to_string().contains("upgrade it with `jobq migrate` of jobq 0.3.0 first"), "{error}");
+            assert!(fs::read(file.path()).unwrap() == before, "{journal_mode}, {mode:?}");
+        }
+        assert_eq!(texts(&file, "PRAGMA journal_mode"), [journal_mode]);
+    }
 }
 
 #[test]
 async fn the_application_keeps_its_rows_triggers_and_indexes() {
-    let file = queue_of_0_2_0();
+    let file = queue_of_0_3_0();
     execute(
         &file,
         "CREATE TABLE invoices (job INTEGER REFERENCES jobs (seq) ON DELETE CASCADE);
@@ -113,7 +118,7 @@ async fn the_application_keeps_its_rows_triggers_and_indexes() {
 
 #[test]
 async fn a_view_that_jobq_cannot_resolve_stops_no_migration() {
-    for file in [queue_of_0_2_0(), File::new()] {
+    for file in [queue_of_0_3_0(), File::new()] {
         execute(&file, "CREATE VIEW report AS SELECT * FROM table_of_an_extension");
         file.store().daemons().await.unwrap();
         assert_eq!(number(&file, "SELECT count(*) FROM sqlite_schema WHERE name = 'report'"), 1);
@@ -121,37 +126,14 @@ async fn a_view_that_jobq_cannot_resolve_stops_no_migration() {
 }
 
 #[test]
-fn an_index_on_a_removed_column_of_an_internal_table_stops_the_migration() {
-    let file = queue_of_0_2_0();
-    execute(&file, "CREATE INDEX by_kind ON jobs__incidents (kind)");
-    let error = refused(&file).to_string();
-    assert!(error.contains("by_kind"), "{error}");
-    assert_eq!(texts(&file, "PRAGMA integrity_check"), ["ok"]);
-}
-
-#[test]
-fn a_hook_does_not_skip_the_incident_that_reuses_the_number_of_a_quarantine() {
-    let file = queue_of_0_2_0();
-    execute(
-        &file,
-        "INSERT INTO jobs__incidents VALUES (1, 'died', 0, 'work', 'a', NULL), (2, 'quarantined', 0, 'work', '', NULL);
-         INSERT INTO jobs__hooks (name, told) VALUES ('behind', 0), ('current', 2)",
-    );
-    drop(file.store());
-    execute(&file, "INSERT INTO jobs__incidents (at, type, subject) VALUES (0, 'work', 'b')");
-    let pending = "SELECT name || ' ' || subject FROM jobs__hooks, jobs__incidents WHERE number > told ORDER BY 1";
-    assert_eq!(texts(&file, pending), ["behind a", "behind b", "current b"]);
-}
-
-#[test]
 fn the_upgrade_waits_until_older_daemons_have_stopped() {
-    let file = queue_of_0_2_0();
+    let file = queue_of_0_3_0();
     execute(&file, "UPDATE jobs__daemons SET worker = 'old', seen_at = unixepoch() * 1000");
     let error = refused(&file).to_string();
     assert!(error.contains("while an older daemon is running: old\nhint: stop it first"), "{error}");
-    assert_eq!(number(&file, "SELECT version FROM jobq_queues"), 30);
+    assert_eq!(number(&file, "SELECT version FROM jobq_queues"), 31);
 
     execute(&file, "DELETE FROM jobs__daemons");
     drop(file.store());
-    assert!(number(&file, "SELECT version FROM jobq_queues") > 30);
+    assert!(number(&file, "SELECT version FROM jobq_queues") > 31);
 }

@@ -1,0 +1,2 @@
+-- Upgrades a queue from jobq 0.3.0 to the schema in schema.sql. Tables are altered in place, because rebuilding one
+-- would drop the application's triggers and indexes.
