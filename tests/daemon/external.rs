@@ -156,7 +156,8 @@ fn copying_a_backup_over_the_open_file_ends_the_daemon() {
     assert!(copied.success());
     assert_eq!(daemon.await_end().code(), Some(1));
     let log = daemon.log();
-    assert!(log.contains("is damaged") || log.contains("was deleted or replaced"), "{log}");
+    let causes = ["is damaged", "was deleted or replaced", "an older copy was written over"];
+    assert!(causes.iter().any(|cause| log.contains(cause)), "{log}");
 }
 
 /// The test does what commands and other tools do: it writes, vacuums, checkpoints and closes.

@@ -189,9 +189,11 @@ impl From<StoreError> for Problem {
             StoreError::Busy => Self::unavailable(detail, 1),
             StoreError::Unreachable(_) => Self::unavailable(detail, 5),
             StoreError::Full(_) | StoreError::ReadOnly(_) => Self::unavailable(detail, 30),
-            StoreError::Gone(_) | StoreError::Corrupt(_) | StoreError::NoTable(_) | StoreError::Closed => {
-                Self::unavailable(detail, 10)
-            }
+            StoreError::Gone(_)
+            | StoreError::Corrupt(_)
+            | StoreError::Rewound { .. }
+            | StoreError::NoTable(_)
+            | StoreError::Closed => Self::unavailable(detail, 10),
             StoreError::Failed(_) => Self::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", detail),
         };
         Self { cause: Some(Box::new(error)), ..problem }

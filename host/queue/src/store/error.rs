@@ -36,6 +36,22 @@ pub enum StoreError {
     /// The database is corrupt, because of a disk error or because something else wrote to it.
     #[error("the database is damaged: {0}\nhint: stop every program that uses it, and restore a backup")]
     Corrupt(String),
+    /// SQLite's count of the queue's jobs went back while it was open. An overwritten file and a reset of the count
+    /// leave the same rows, so the store can't tell which has happened, and writing to the former would corrupt it.
+    #[error(
+        "the last job in `{database}` is number {found}, but was number {known}: an older copy was written over the \
+         file, or the queue's row in `sqlite_sequence` was reset\n\
+         hint: after a copy, stop every program that uses the file, and restore a backup; after a reset, as by a test \
+         framework, restart jobq, and exclude the queue's tables from the reset"
+    )]
+    Rewound {
+        /// The path of the database.
+        database: String,
+        /// The highest `seq` that the database now knows of.
+        found: i64,
+        /// The highest `seq` that it knew of before.
+        known: i64,
+    },
     /// A table of the queue was dropped while it was open.
     #[error("table `{0}` was dropped while the queue was open\nhint: restore a backup")]
     NoTable(String),
@@ -52,6 +68,6 @@ impl StoreError {
 
     /// Returns whether any further writes would be lost, in which case a daemon must exit.
     pub const fn is_fatal(&self) -> bool {
-        matches!(self, Self::Gone(_) | Self::Corrupt(_) | Self::NoTable(_) | Self::Closed)
+        matches!(self, Self::Gone(_) | Self::Corrupt(_) | Self::Rewound { .. } | Self::NoTable(_) | Self::Closed)
     }
 }

@@ -99,15 +99,14 @@ impl<'c> Maintenance<'c> {
     }
 
     /// Detects that an older copy has replaced the database's content, by the jobs that it lacks. This works even if
-    /// the copy is intact, or if a checkpoint has hidden the change of the file.
+    /// the copy is intact, or if a checkpoint has hidden the change of the file. A reset of `sqlite_sequence` looks the
+    /// same.
     fn check_last_seq(&self, session: &Session<'_>) -> Result<()> {
         let found = session.first(Sql(LAST_SEQ), [self.table.as_str()], |row| row.get(0))?.unwrap_or(0);
         let known = self.last_seq.replace(found);
         if found < known {
-            self.files.record_error(StoreError::Corrupt(format!(
-                "an older copy was written over `{}`: its last job is number {found}, but was number {known}",
-                self.files.database().display()
-            )));
+            let database = self.files.database().display().to_string();
+            self.files.record_error(StoreError::Rewound { database, found, known });
         }
         Ok(())
     }

@@ -154,3 +154,20 @@ async fn a_lease_from_before_a_reset_of_the_table_is_stale() {
     assert_eq!(queue.store.complete(receipt(&old), "old".into(), vec![]).await.unwrap(), AttemptWrite::LeaseLost);
     assert_eq!(queue.job(&new.id).await.status, Status::Running);
 }
+
+#[test]
+async fn the_store_carries_on_after_its_tables_are_truncated() {
+    let (store, options, client) = shared().await;
+    let queue = Queue::of(Arc::new(store));
+    let old = queue.running().await;
+    let tables = "SELECT string_agg(format('%I.%I', schemaname, tablename), ', ') FROM pg_tables
+                  WHERE schemaname = $1 AND tablename <> 'jobq_queues'";
+    let tables: String = client.query_one(tables, &[&options.schema.as_str()]).await.unwrap().get(0);
+    client.batch_execute(&format!("TRUNCATE {tables} RESTART IDENTITY")).await.unwrap();
+
+    let new = queue.running().await;
+    assert_eq!(new.lease.job, old.lease.job);
+    assert_eq!(queue.store.complete(receipt(&new), "new".into(), vec![]).await.unwrap(), AttemptWrite::Done);
+    assert_eq!(queue.job(&new.id).await.status, Status::Completed);
+    queue.store.health().await.unwrap();
+}

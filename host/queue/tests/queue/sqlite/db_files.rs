@@ -117,7 +117,9 @@ async fn a_copy_over_the_file_is_noticed() {
             .await
             .unwrap_or_else(|_| panic!("{before}, {checkpoint}: not noticed"));
         let error = store.health().await.unwrap_err();
-        assert!(matches!(error, StoreError::Gone(_) | StoreError::Corrupt(_)), "{before}, {checkpoint}: {error:?}");
+        let blames_the_file =
+            matches!(error, StoreError::Gone(_) | StoreError::Corrupt(_) | StoreError::Rewound { .. });
+        assert!(blames_the_file, "{before}, {checkpoint}: {error:?}");
     }
 }
 
@@ -157,6 +159,28 @@ async fn an_intact_older_copy_over_the_file_is_noticed() {
     copy(&backup, &file.path());
     let error = fatal_error(&store).await.to_string();
     assert!(error.contains("an older copy was written over") && error.contains("restore a backup"), "{error}");
+}
+
+#[test]
+async fn a_reset_of_the_sequence_is_named_beside_an_older_copy() {
+    let file = File::new();
+    file.store().enqueue(vec![job("work")]).await.unwrap();
+    let store = file.store();
+    // The writer looks at the database after its first call, and the second call shows that it has done so.
+    for _ in 0..2 {
+        store.claim(crate::store::claim("idle", 1)).await.unwrap();
+    }
+    file.external().execute_batch("DELETE FROM jobs; DELETE FROM sqlite_sequence").unwrap();
+
+    let error = fatal_error(&store).await.to_string();
+    for part in ["`sqlite_sequence` was reset", "restart jobq", "an older copy", "restore a backup"] {
+        assert!(error.contains(part), "{error}");
+    }
+
+    store.close().await;
+    let restarted = file.store();
+    restarted.enqueue(vec![job("work")]).await.unwrap();
+    assert_eq!(restarted.claim(crate::store::claim("work", 9)).await.unwrap().jobs.len(), 1);
 }
 
 #[test]
