@@ -200,6 +200,9 @@ pub enum StepError {
     /// The attempt no longer owns its job. Nothing was stored.
     #[error("this attempt no longer owns its job")]
     LeaseLost,
+    /// The queue has failed for good, for the reason given here. The handler isn't at fault.
+    #[error("the job's steps can't be read or stored: {0}")]
+    Store(String),
     /// The name, the value or one of the step's follow-ups is invalid.
     #[error("{0}")]
     Invalid(String),
@@ -209,7 +212,7 @@ impl StepError {
     /// Returns how the attempt ends after this error about the step, wait or patch `name`. `kind` says which it is.
     pub fn of(self, kind: &str, name: &str) -> Refusal {
         match self {
-            Self::Missed { .. } | Self::Diverged(_) | Self::LeaseLost => self.of_job(),
+            Self::Missed { .. } | Self::Diverged(_) | Self::LeaseLost | Self::Store(_) => self.of_job(),
             Self::Interrupted => Refusal::fatal(format!(
                 "step `{name}` was interrupted in an earlier attempt, may have had its effects, and must not be \
                  repeated; if it had none, `jobq retry ID --from {name}` runs it again"

@@ -83,11 +83,7 @@ impl JobSteps {
                 self.pool.health.store_failed(format_args!("{what} of job {}", self.id), error);
             }
         };
-        match self.database_waits.wait_for(retry_transient(call, report)).await {
-            Ok(reply) => Ok(reply),
-            Err(StoreError::Refused(reason)) => Err(StepError::Invalid(reason)),
-            Err(_) => Err(StepError::LeaseLost),
-        }
+        self.database_waits.wait_for(retry_transient(call, report)).await.map_err(step_error)
     }
 }
 
@@ -219,5 +215,25 @@ pub(crate) fn written(write: StepWrite) -> Result<(), StepError> {
         StepWrite::Done => Ok(()),
         StepWrite::LeaseLost => Err(StepError::LeaseLost),
         StepWrite::NotDue | StepWrite::NotBegun => Err(StepError::NotOpen),
+    }
+}
+
+/// Converts an error that no retry can cure into what the handler receives.
+fn step_error(error: StoreError) -> StepError {
+    match error {
+        StoreError::Refused(reason) => StepError::Invalid(reason),
+        error => StepError::Store(error.to_string()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_damaged_database_is_named_and_does_not_kill_the_job() {
+        let refusal = step_error(StoreError::Corrupt("page 7".to_owned())).of("step", "charge");
+        assert!(refusal.message.contains("the database is damaged: page 7"), "{refusal}");
+        assert!(!refusal.is_fatal);
     }
 }
