@@ -1,6 +1,6 @@
 /** Requests that modify the queue. Each returns a message that describes the result. */
 
-import { ApiError, get, jobPath, post, send, sendJson } from './api/client';
+import { ApiError, jobPath, post, send, sendJson } from './api/client';
 import type { DryRun, EnqueuedJob, Job, JobStatus } from './api/schema';
 import { ENDED_STATUSES, type Filters, WAITING_STATUSES } from './filters';
 import { count, plural, shortId } from './format';
@@ -32,11 +32,9 @@ export async function changeJob(verb: Verb, job: Seen): Promise<string> {
   return `1 job ${DONE[verb]}`;
 }
 
-/** The daemon deletes waiting jobs too, so deleting a dead job that someone has just retried would lose work. */
-async function deleteJob({ id, status: seen }: Seen): Promise<void> {
-  const { status } = await get<Job>(jobPath(id));
-  if (status !== seen) throw ApiError.invalid(`job ${shortId(id)} was ${seen} and is now ${status}, so it wasn't deleted`);
-  await send('DELETE', jobPath(id));
+/** Requires the state that the user saw, because deleting a dead job that someone has just retried would lose work. */
+async function deleteJob({ id, status }: Seen): Promise<void> {
+  await send('DELETE', `${jobPath(id)}?status=${status}`);
 }
 
 /** Changes each job separately, so that one failure doesn't stop the others. */

@@ -224,3 +224,24 @@ fn a_confirmed_bulk_change_touches_only_the_jobs_that_were_counted() {
     assert_eq!(served.post("/v1/jobs/delete", &delete).json()["deleted"], 3);
     assert_eq!(served.get("/v1/jobs/count?status=dead")["count"], 5);
 }
+
+#[test]
+fn a_deletion_that_requires_a_state_spares_a_job_that_was_retried() {
+    let served = Served::with("", &["echo"]);
+    assert_eq!(served.project.jobq(&["pause", "echo"]).code, 0);
+    let id = served.project.enqueue("echo", "1", &[]);
+    let path = format!("/v1/jobs/{id}");
+    let change = |verb: &str| assert_eq!(served.post(&format!("{path}/{verb}"), "{}").status, 200);
+    let delete_if = |status: &str| served.send("DELETE", &format!("{path}?status={status}"), &[], "");
+
+    change("cancel");
+    change("retry");
+    let problem = delete_if("cancelled").problem(409, "wrong_state");
+    assert!(problem["detail"].as_str().unwrap().ends_with("it is now pending"), "{problem}");
+    delete_if("canceled").problem(400, "bad_request");
+    assert_eq!(served.get(&path)["status"], "pending");
+
+    change("cancel");
+    assert_eq!(delete_if("cancelled").status, 204);
+    delete_if("cancelled").problem(404, "not_found");
+}

@@ -109,6 +109,21 @@ test('a job that is retried while its deletion is being confirmed is kept', asyn
   expect(await daemon.count('status=pending')).toBe(1);
 });
 
+test('a job that is retried just before its deletion reaches the daemon is kept', async ({ page, start }) => {
+  const daemon = await start();
+  const id = await daemon.enqueue({}, { type: 'mail' });
+  await daemon.post(`/v1/jobs/${id}/cancel`, {});
+  await page.route(`**/v1/jobs/${id}*`, async (route) => {
+    if (route.request().method() === 'DELETE') await daemon.post(`/v1/jobs/${id}/retry`, {});
+    await route.continue();
+  });
+  await page.goto(`${daemon.url}/#/jobs/${id}`);
+  await page.getByRole('button', { name: 'Delete…' }).click();
+  await confirm(page, 'Delete job');
+  await expect(page.getByRole('dialog')).toContainText('is now pending');
+  expect(await daemon.count('status=pending')).toBe(1);
+});
+
 test('the second click of a double click confirms nothing', async ({ page, start }) => {
   const daemon = await start();
   await daemon.enqueueMany(3, { type: 'mail' });

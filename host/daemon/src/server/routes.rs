@@ -34,6 +34,9 @@ use crate::api::jobs::new_job::JobFields;
 const FORCE: &str = "Set to `true` to enqueue a job type that has no handler yet.";
 const REQUEST_KEY: &str = "A unique value of up to 255 characters that makes the request safe to retry.";
 
+const REQUIRED_STATE: &str =
+    "Delete the job only if it is still in this state, such as `dead`, and otherwise fail with 409.";
+
 const TRACE: &str = "The trace to continue, for jobs that have no `traceparent` field.";
 
 /// Builds the router and its OpenAPI description together, so that they can't disagree.
@@ -243,7 +246,7 @@ fn changing(routes: Routes) -> Routes {
             signals::send,
         )
         .add(edit.scoped(), changes::edit)
-        .add(delete.scoped(), changes::delete)
+        .add(delete.scoped().query("status", REQUIRED_STATE), changes::delete)
         .post(
             "/v1/jobs/{id}/retry",
             "Retry a failed, dead or cancelled job now",

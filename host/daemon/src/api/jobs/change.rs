@@ -146,7 +146,7 @@ impl Change {
         match self {
             Self::Retry(steps) => retry(&queue, &id, steps, None, true).await,
             Self::Cancel(cascade) => cancel(&queue, &id, cascade).await,
-            Self::Delete => delete(&queue, &id).await,
+            Self::Delete => delete(&queue, &id, None).await,
         }
     }
 
@@ -367,9 +367,16 @@ async fn cancel(queue: &Queue, id: &Id, cascade: Cascade) -> Result<Status, Requ
     }
 }
 
-async fn delete(queue: &Queue, id: &Id) -> Result<Status, RequestError> {
+/// Deletes a job, and returns the state that it was in. If `required` is given, the transaction that deletes the job
+/// checks that it is in that state.
+///
+/// # Errors
+///
+/// Fails if there is no such job, if it is running or isn't in the required state, or if something still needs it.
+pub(crate) async fn delete(queue: &Queue, id: &Id, required: Option<Status>) -> Result<Status, RequestError> {
     let job = queue.store.find(id).await?.ok_or_else(|| no_such_job(id))?;
-    let deleted = queue.store.delete_many(&queue.context, vec![job.reference], DELETE.from.to_vec()).await?;
+    let from = required.map_or_else(|| DELETE.from.to_vec(), |status| vec![status]);
+    let deleted = queue.store.delete_many(&queue.context, vec![job.reference], from).await?;
     if deleted.deleted == 1 {
         return Ok(job.status);
     }
@@ -377,9 +384,11 @@ async fn delete(queue: &Queue, id: &Id) -> Result<Status, RequestError> {
         return Err(Failure::new(Code::Conflict, format!("job {id} cannot be deleted: {obstacle}")).into());
     }
 
-    // Nothing was deleted, so either another process deleted the job first, or the job is running.
-    if queue.store.find(id).await?.is_none() {
-        return Err(no_such_job(id).into());
+    // Nothing was deleted, so either another process deleted the job first, or its state didn't allow it.
+    let status = queue.store.find(id).await?.ok_or_else(|| no_such_job(id))?.status;
+    if let Some(required) = required {
+        let message = format!("job {id} was not deleted, because it wasn't {required}; it is now {status}");
+        return Err(Failure::new(Code::Conflict, message).hint("check that you still want to delete it").into());
     }
     let failure = Failure::new(Code::Conflict, format!("job {id} is running and cannot be deleted"));
     Err(failure.hint(format!("cancel it first: `jobq cancel {id}`")).into())

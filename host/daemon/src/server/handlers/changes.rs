@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use crate::api::jobs::change;
-use crate::api::jobs::change::{Change, ChangedJob, ChangedJobs, DryRun, RETRY, words};
+use crate::api::jobs::change::{CANCEL, Change, ChangedJob, ChangedJobs, DELETE, DryRun, RETRY, words};
 use crate::api::jobs::edit::EditFields;
 use crate::api::jobs::job::Job;
 use crate::api::jobs::lookup::no_such_job;
@@ -27,6 +27,7 @@ use crate::server::request::author::Author;
 use crate::server::request::body::JsonBody;
 use crate::server::request::job_filter::JobFilter;
 use crate::server::request::job_set::JobSet;
+use crate::server::request::parameters::Parameters;
 use crate::server::request::retried_jobs::{readmit_all, readmit_one};
 use crate::server::request::view::View;
 use crate::server::response::IfReadable;
@@ -144,8 +145,15 @@ pub(crate) async fn delete(
     client: Client,
     Path(id): Path<String>,
     author: Author,
+    mut parameters: Parameters,
 ) -> Result<NoContent, Problem> {
-    one(&app, &client, &id, author, Change::Delete).await?;
+    let states: Vec<_> = DELETE.from.iter().map(|status| (status.as_str(), *status)).collect();
+    let required = parameters.word("status", &states)?;
+    parameters.end()?;
+    let id = View::new(&app, &client).resolve(&id).await?;
+    change::delete(&app.queue(author.to_change()), &id, required).await?;
+    app.store.erase_deleted().await;
+    app.dead.forget();
     Ok(NoContent)
 }
 
@@ -177,7 +185,10 @@ pub(crate) async fn cancel(
     JsonBody(options): JsonBody<CancelOptions>,
 ) -> Result<Json<ChangedJob>, Problem> {
     let cascade = cascade(&client, options.children)?;
-    one(&app, &client, &id, author, Change::Cancel(cascade)).await.map(Json)
+    let id = View::new(&app, &client).resolve(&id).await?;
+    let was = Change::Cancel(cascade).one(app.queue(author.to_change()), id.clone()).await?;
+    app.dead.forget();
+    Ok(Json(ChangedJob::new(&id, was, CANCEL.now)))
 }
 
 /// A job's children can be of any type, so a limited token may not ask to cancel them.
@@ -186,18 +197,6 @@ fn cascade(client: &Client, includes_children: bool) -> Result<Cascade, Problem>
         client.check_all_types()?;
     }
     Ok(Cascade::of(includes_children))
-}
-
-async fn one(app: &App, client: &Client, typed: &str, author: Author, change: Change) -> Result<ChangedJob, Problem> {
-    let id = View::new(app, client).resolve(typed).await?;
-    let now = change.operation().now;
-    let is_delete = matches!(change, Change::Delete);
-    let was = change.one(app.queue(author.to_change()), id.clone()).await?;
-    if is_delete {
-        app.store.erase_deleted().await;
-    }
-    app.dead.forget();
-    Ok(ChangedJob::new(&id, was, now))
 }
 
 /// Retries the jobs that match a filter. Selects dead jobs by default.
