@@ -312,3 +312,20 @@ fn the_limits_that_are_shown_are_those_of_the_deployment_and_not_of_its_ceiling(
     });
     assert_eq!((&limits["max_attempts"], &limits["timeout_ms"]), (&json!(4), &json!(120_000)));
 }
+
+#[test]
+fn a_type_that_no_daemon_has_loaded_is_shown_with_its_own_limits_and_grants() {
+    let served = start(CEILING);
+    let own = json!({ "fuel": 500_000_000, "memory": "32MiB", "http": ["https://api.example.com"] });
+    served.deploy("acme.a", &with(returning("1"), "settings", own));
+    let first = |token: &str, path: &str| served.read(token, path)["plugins"].as_array().unwrap().first().cloned();
+
+    let plugin = eventually("the daemon's report", || first("acme", "/v1/plugins?type=acme.a"));
+    assert_eq!(plugin["type"], "acme.*");
+    assert_eq!(plugin["limits"]["fuel"], 500_000_000);
+    assert_eq!(plugin["limits"]["memory_bytes"], 32 << 20);
+    assert_eq!(plugin["grants"]["http"], json!(["https://api.example.com"]));
+
+    assert_eq!(first("acme", "/v1/plugins").unwrap()["limits"]["memory_bytes"], 64 << 20);
+    assert_eq!(first("zeta", "/v1/plugins?type=acme.a"), None);
+}

@@ -1258,7 +1258,7 @@ export interface components {
         };
         /**
          * @description A job type's plugin in one daemon. Its grants and limits come from the settings of the daemon that responds.
-         *     For a deployed type, they are those of its ceiling.
+         *     For a pattern, they are those of its ceiling, unless the request names a type.
          */
         Plugin: {
             /**

@@ -1,4 +1,4 @@
-import type { Page } from '@playwright/test';
+import type { Locator, Page } from '@playwright/test';
 
 import type { Daemon } from './daemon';
 import { expect, signIn, test, token } from './fixtures';
@@ -30,6 +30,30 @@ async function filter(page: Page, type: string): Promise<void> {
   await field.press('Enter');
 }
 
+function section(page: Page, heading: string): Locator {
+  return page.locator('section', { has: page.getByRole('heading', { name: heading, exact: true }) });
+}
+
+test('a deployed type shows its own limits and grants, whether or not it is loaded', async ({ page, start }) => {
+  // The first deployment may have to compile the JavaScript engine.
+  test.setTimeout(300_000);
+  const daemon = await start({ settings: SETTINGS });
+  daemon.token = 'admin';
+  const settings = { memory: '32MiB', http: ['https://api.example.com'] };
+  await daemon.put('/v1/types/acme.sync', { language: 'js', source: SOURCE, settings });
+  await page.goto(`${daemon.url}/#/types?type=acme.sync`);
+  await signIn(page, 'admin');
+  const expectOwn = async (state: string) => {
+    await expect(page.locator('.head')).toContainText(state);
+    await expect(section(page, 'Limits')).toContainText('32 MiB');
+    await expect(section(page, 'Grants').locator('code')).toHaveText(['https://api.example.com']);
+  };
+
+  await expectOwn('idle');
+  await daemon.enqueue({}, { type: 'acme.sync' });
+  await expectOwn('serving');
+});
+
 test('idle types are counted, and an omitted one is found by its name', async ({ page, start }) => {
   // The first deployment may have to compile the JavaScript engine.
   test.setTimeout(300_000);
@@ -47,7 +71,7 @@ test('idle types are counted, and an omitted one is found by its name', async ({
   await filter(page, 'acme.sync');
   await expect(page.locator('.head')).toContainText('idle');
   await expect(page.getByRole('heading', { name: 'Newest version' })).toBeVisible();
-  await expect(page.locator('section', { hasText: 'Grants of its ceiling' })).toContainText('https://*');
+  await expect(section(page, 'Grants')).toContainText('https://*');
   await daemon.enqueue({}, { type: 'acme.sync' });
   await expect(page.locator('.head')).toContainText('serving');
 });

@@ -25,9 +25,11 @@ import { TypeState, TypeTable } from './table';
 export function Types() {
   const type = place.value.query.get('type') ?? '';
   const types = useResource<TypeList>(withType('v1/types', type), 2_000);
-  const plugins = useResource<Plugins>('v1/plugins', 2_000);
+  const isList = type === '' || isPattern(type);
+  // Without the name, an idle deployed type would get the grants and limits of its ceiling.
+  const plugins = useResource<Plugins>(withType('v1/plugins', isList ? '' : type), 2_000);
   const show = (list: TypeList, all: Plugin[]) => {
-    if (type === '' || isPattern(type)) return <ManyTypes pattern={type} list={list} plugins={all} />;
+    if (isList) return <ManyTypes pattern={type} list={list} plugins={all} />;
     const row = list.types.find((row) => row.type === type);
     if (row) return <OneType key={type} row={row} plugins={pluginsOf(row, all)} />;
     return (

@@ -72,9 +72,9 @@ export function PluginDetails({ row, plugins }: Props) {
       <div class="columns three">
         {deployed && plugin.versions.length === 0 ? <NewestVersion row={row} /> : <VersionList plugin={plugin} />}
         <Grants plugin={plugin} deployed={deployed} />
-        <Limits plugin={plugin} deployed={deployed} />
+        <Limits plugin={plugin} />
       </div>
-      {deployed && <p class="muted">The deployment may have fewer grants and lower limits than its ceiling, and its own variables and secrets.</p>}
+      {deployed && <p class="muted">A deployment's secrets aren't listed here.</p>}
     </>
   );
 }
@@ -129,7 +129,7 @@ function Grants({ plugin, deployed }: { plugin: Plugin; deployed: boolean }) {
   const given = rows.filter(([, values]) => values.length > 0);
   return (
     <section>
-      <h2>{deployed ? 'Grants of its ceiling' : 'Grants'}</h2>
+      <h2>Grants</h2>
       {given.length === 0 && <p class="nothing">No grants.{!deployed && ' The plugin can only access its payload.'}</p>}
       <dl class="facts">
         {given.map(([name, values]) => (
@@ -147,7 +147,7 @@ function Grants({ plugin, deployed }: { plugin: Plugin; deployed: boolean }) {
   );
 }
 
-function Limits({ plugin, deployed }: { plugin: Plugin; deployed: boolean }) {
+function Limits({ plugin }: { plugin: Plugin }) {
   const { timeout_ms, fuel, memory_bytes, max_attempts, concurrency } = plugin.limits;
   const rows: [string, string][] = [
     ['Timeout', duration(timeout_ms)],
@@ -158,7 +158,7 @@ function Limits({ plugin, deployed }: { plugin: Plugin; deployed: boolean }) {
   ];
   return (
     <section>
-      <h2>{deployed ? 'Limits of its ceiling' : 'Limits'}</h2>
+      <h2>Limits</h2>
       <dl class="facts">
         {rows.map(([name, value]) => (
           <div key={name}>

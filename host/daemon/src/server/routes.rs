@@ -34,6 +34,9 @@ use crate::api::jobs::new_job::JobFields;
 const FORCE: &str = "Set to `true` to enqueue a job type that has no handler yet.";
 const REQUEST_KEY: &str = "A unique value of up to 255 characters that makes the request safe to retry.";
 
+const PLUGINS_OF_TYPE: &str =
+    "Only include this job type and the patterns that match it, all with the grants and limits of this type.";
+
 const REQUIRED_STATE: &str =
     "Delete the job only if it is still in this state, such as `dead`, and otherwise fail with 409.";
 
@@ -114,7 +117,12 @@ fn reading(routes: Routes) -> Routes {
         )
         .get("/v1/status", "Get job counts, pauses and running daemons", |it| it, status::status)
         .get("/v1/types", "List job types", |it| it.scoped().query("type", TYPE_FILTER), types::types)
-        .get("/v1/plugins", "List the plugins of each daemon", |it| it.scoped(), plugins::plugins)
+        .get(
+            "/v1/plugins",
+            "List the plugins of each daemon",
+            |it| it.scoped().query("type", PLUGINS_OF_TYPE),
+            plugins::plugins,
+        )
         .get("/v1/daemons", "List running daemons", |it| it, daemons::daemons)
         .get("/v1/workers", "List external workers", |it| it, workers::workers)
         .get(

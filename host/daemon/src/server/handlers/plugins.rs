@@ -7,7 +7,7 @@ use axum::Json;
 use axum::extract::State;
 use jobq_config::Settings;
 use jobq_hosting::options_by_type;
-use jobq_queue::VersionRecord;
+use jobq_queue::{JobType, TypePattern, VersionRecord};
 use jobq_worker::JobTypeOptions;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -17,6 +17,7 @@ use crate::api::format::instant::{Instant, millis};
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
+use crate::server::request::parameters::Parameters;
 
 /// The plugins of all daemons.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -26,7 +27,7 @@ pub(crate) struct Plugins {
 }
 
 /// A job type's plugin in one daemon. Its grants and limits come from the settings of the daemon that responds.
-/// For a deployed type, they are those of its ceiling.
+/// For a pattern, they are those of its ceiling, unless the request names a type.
 #[derive(Debug, Serialize, JsonSchema)]
 struct Plugin {
     #[serde(flatten)]
@@ -83,18 +84,34 @@ struct Version {
 }
 
 /// Lists the plugins of every running daemon, for the job types that the client's token covers.
-pub(crate) async fn plugins(State(app): State<Arc<App>>, client: Client) -> Result<Json<Plugins>, Problem> {
+///
+/// A daemon reports a pattern in place of the deployed types that it hasn't loaded, so only a request that names such a
+/// type gets its own grants and limits.
+pub(crate) async fn plugins(
+    State(app): State<Arc<App>>,
+    client: Client,
+    mut parameters: Parameters,
+) -> Result<Json<Plugins>, Problem> {
+    let named = parameters.parsed("type", JobType::parse)?;
+    parameters.end()?;
+    let named = named.as_ref().map(JobType::as_str);
+
     let facts = PluginFacts::read(&*app.reads).await?;
     let records = app.reads.versions().await?;
     let settings = app.settings();
     let mut visible = PluginObject::all(&facts);
     visible.retain(|object| client.covers(&object.r#type));
-    let options = options_by_type(&*app.reads, visible.iter().map(|it| &*it.r#type).collect(), &settings).await?;
+    if let Some(name) = named {
+        visible.retain(|object| TypePattern::parse(&object.r#type).is_ok_and(|pattern| pattern.matches(name)));
+    }
+
+    let names = visible.iter().map(|object| named.unwrap_or(&object.r#type)).collect();
+    let options = options_by_type(&*app.reads, names, &settings).await?;
     let plugin = |object: PluginObject| {
-        let name = &object.r#type;
+        let name = named.unwrap_or(&object.r#type);
         let options = options.get(name).unwrap_or(settings.worker.job_types.of(name));
         let grants = grants(name, options, &settings);
-        Plugin { grants, limits: limits(options), versions: versions(name, &records), object }
+        Plugin { grants, limits: limits(options), versions: versions(&object.r#type, &records), object }
     };
     Ok(Json(Plugins { plugins: visible.into_iter().map(plugin).collect() }))
 }
