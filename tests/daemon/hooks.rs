@@ -1,4 +1,4 @@
-//! Hooks against a real receiver, with two daemons on the queue.
+//! Hooks against a real receiver, with one or two daemons on the queue.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -28,31 +28,67 @@ fn receive(mut stream: TcpStream, status: &str) -> Value {
     serde_json::from_slice(&body).unwrap()
 }
 
-#[slow_test]
-fn many_deaths_are_reported_once_in_few_messages_and_a_late_queue_too() {
+/// The bodies of the requests that a receiver has had.
+type Messages = Arc<Mutex<Vec<Value>>>;
+
+/// Starts a receiver that answers its first request with `first_status`, and the others with 200. Returns its origin.
+fn start_receiver(first_status: &'static str) -> (String, Messages) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let origin = format!("http://{}", listener.local_addr().unwrap());
-    let messages: Arc<Mutex<Vec<Value>>> = Arc::default();
+    let messages = Messages::default();
     std::thread::spawn({
         let messages = messages.clone();
         move || {
             for stream in listener.incoming() {
                 let is_first = messages.lock().unwrap().is_empty();
-                // Reject the first message. The job that delivers it dies, which must not trigger another message.
-                let message = receive(stream.unwrap(), if is_first { "404 Not Found" } else { "200 OK" });
+                let message = receive(stream.unwrap(), if is_first { first_status } else { "200 OK" });
                 messages.lock().unwrap().push(message);
             }
         }
     });
+    (origin, messages)
+}
+
+/// Returns a project whose hook `oncall` posts to `origin`. `settings` continues the hook's table.
+fn project_with_hook(origin: &str, settings: &str) -> TestProject {
     let project = TestProject::new(&format!(
-        "[jobs.webhook]\nhttp = [\"{origin}\"]\n\
-         [hooks.oncall]\nurl = \"{origin}/jobq\"\nevery = \"2s\"\nlate_after = \"1s\"\ntypes = [\"answers\", \"echo\"]\n"
+        "[jobs.webhook]\nhttp = [\"{origin}\"]\n[hooks.oncall]\nurl = \"{origin}/jobq\"\n{settings}"
     ));
     let shipped = jobq_harness::plugins();
     project.plugin_bytes("webhook", &std::fs::read(shipped.join("webhook.wasm")).unwrap());
-    project.plugin("answers", "answers").plugin("echo", "echo");
-    let daemons = [project.daemon(), project.daemon()];
+    project.plugin("answers", "answers");
+    project
+}
+
+/// A hook reports only the deaths after a daemon has first stored it.
+fn await_hook(project: &TestProject) {
     eventually("the hook to be known", || (project.count("SELECT count(*) FROM jobs__hooks") == 1).then_some(()));
+}
+
+#[test]
+fn a_death_is_posted_to_the_hook() {
+    let (origin, messages) = start_receiver("200 OK");
+    let project = project_with_hook(&origin, "on = [\"dead\"]\n");
+    let daemon = project.daemon();
+    await_hook(&project);
+    let id = project.enqueue("answers", r#"{"do": "fatal", "message": "no such account"}"#, &[]);
+
+    let message = eventually("the message", || messages.lock().unwrap().first().cloned());
+    assert_eq!(message["hook"], "oncall");
+    assert_eq!(message["text"], format!("job {id} of type answers is dead: no such account"));
+    assert_eq!(message["dead"]["count"], 1);
+    assert_eq!(message["dead"]["last"][0]["id"], id);
+    daemon.stop();
+}
+
+#[slow_test]
+fn many_deaths_are_reported_once_in_few_messages_and_a_late_queue_too() {
+    // The job that delivers the rejected message dies, which must not trigger another message.
+    let (origin, messages) = start_receiver("404 Not Found");
+    let project = project_with_hook(&origin, "every = \"2s\"\nlate_after = \"1s\"\ntypes = [\"answers\", \"echo\"]\n");
+    project.plugin("echo", "echo");
+    let daemons = [project.daemon(), project.daemon()];
+    await_hook(&project);
     project.jobq(&["pause", "echo"]);
     project.enqueue("echo", "1", &[]);
     project.enqueue_copies("answers", r#"{"do": "fatal", "message": "no"}"#, 500);
