@@ -306,7 +306,7 @@ impl TestProject {
     /// Starts a daemon by this command.
     pub(crate) fn start(&self, mut command: Command) -> Daemon {
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
-        let mut daemon = Daemon { child: command.spawn().unwrap(), lines: Arc::default() };
+        let mut daemon = Daemon { child: command.spawn().unwrap(), lines: Arc::default(), next_line: 0 };
         let stderr = BufReader::new(daemon.child.stderr.take().unwrap());
         std::thread::spawn({
             let lines = daemon.lines.clone();
@@ -319,7 +319,7 @@ impl TestProject {
     pub(crate) fn spawn_with_stderr(&self, stderr: Stdio, variables: &[(&str, &str)]) -> Daemon {
         let mut command = self.command(&["run"]);
         command.envs(variables.iter().copied()).stdin(Stdio::null()).stdout(Stdio::null()).stderr(stderr);
-        Daemon { child: command.spawn().unwrap(), lines: Arc::default() }
+        Daemon { child: command.spawn().unwrap(), lines: Arc::default(), next_line: 0 }
     }
 
     /// Runs `jobq reload`, once a daemon has announced itself.
@@ -356,15 +356,29 @@ impl TestProject {
 pub(crate) struct Daemon {
     child: Child,
     lines: Arc<Mutex<Vec<String>>>,
+    /// The index of the line after the one that `await_line` last returned.
+    next_line: usize,
 }
 
 impl Daemon {
-    /// Waits for a line of its log that contains `text`.
+    /// Waits for a line of its log that contains `text`, and that comes after the line that this last returned.
     pub(crate) fn await_line(&mut self, text: &str) -> String {
+        let (index, line) = self.await_line_from(self.next_line, text);
+        self.next_line = index + 1;
+        line
+    }
+
+    /// Waits until any line of its log contains `text`. Use it for lines that have no fixed order, such as those of the
+    /// start-up.
+    pub(crate) fn await_any_line(&mut self, text: &str) -> String {
+        self.await_line_from(0, text).1
+    }
+
+    fn await_line_from(&mut self, first: usize, text: &str) -> (usize, String) {
         eventually(&format!("the daemon to say {text:?}"), || {
             let lines = self.lines.lock().unwrap();
-            if let Some(line) = lines.iter().find(|line| line.contains(text)) {
-                return Some(line.clone());
+            if let Some(index) = (first..lines.len()).find(|index| lines[*index].contains(text)) {
+                return Some((index, lines[index].clone()));
             }
             let ended = self.child.try_wait().unwrap();
             assert!(ended.is_none(), "the daemon ended ({ended:?}) without saying {text:?}:\n{}", lines.join("\n"));

@@ -33,16 +33,16 @@ fn scripts_need_no_node_and_each_attempt_is_printed() {
     dev.await_line("jobq is running");
 
     let id = project.enqueue("luck", r#"{"fails": false}"#, &[]);
-    dev.await_line("  result: \"lucky\"");
+    dev.await_any_line("  result: \"lucky\"");
     dev.await_line(&format!("luck {id}: attempt 1 completed"));
 
     let id = project.enqueue("luck", r#"{"fails": true}"#, &[]);
     assert!(dev.await_line(&format!("luck {id}: attempt 2 failed")).ends_with("the job is dead"));
-    dev.await_line("try 2 of true");
+    dev.await_any_line("try 2 of true");
     // Once a later job is printed, so is everything about this one.
     let id = project.enqueue("luck", r#"{"fails": false}"#, &[]);
     dev.await_line(&format!("luck {id}: attempt 1 completed"));
-    dev.await_line("  error: Error: no luck");
+    dev.await_any_line("  error: Error: no luck");
     assert_eq!(dev.log().matches("try 1 of true").count(), 1, "{}", dev.log());
     assert_eq!(dev.log().matches("no luck").count(), 2, "each failure is printed once:\n{}", dev.log());
     dev.stop();
@@ -53,7 +53,7 @@ fn a_project_is_deployed_after_each_save_and_survives_a_failed_build() {
     let project = project();
     let mut dev = start(&project, &["dev", "resize"]);
     let is_deployed = |name| fs::read(project.path("plugins/resize.wasm")).ok() == fs::read(guest(name)).ok();
-    dev.await_line("built resize.wasm");
+    dev.await_any_line("built resize.wasm");
     project.enqueue("resize", "7", &[]);
     dev.await_line("  result: 7");
 
@@ -71,7 +71,7 @@ fn a_save_during_a_build_is_noticed() {
     let project = project();
     let script = "cp \"$(cat source)\" resize.wasm; [ -e saved ] || touch saved";
     fs::write(project.path("resize/build.sh"), script).unwrap();
-    start(&project, &["dev", "resize"]).await_line("saved changed");
+    start(&project, &["dev", "resize"]).await_any_line("saved changed");
 }
 
 #[test]
@@ -79,7 +79,7 @@ fn a_copy_of_its_own_output_is_ignored() {
     let project = project();
     let script = "[ -e z ] || { touch z; echo 'watching the project in .' >copy.txt; }; exit 1";
     fs::write(project.path("resize/build.sh"), script).unwrap();
-    assert_eq!(start(&project, &["dev", "resize"]).await_line(" changed"), "z changed");
+    assert_eq!(start(&project, &["dev", "resize"]).await_any_line(" changed"), "z changed");
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn a_running_build_ends_with_it() {
     let project = project();
     fs::write(project.path("resize/build.sh"), "echo \"compiler $$\"; exec sleep 100000").unwrap();
     let mut dev = start(&project, &["dev", "resize"]);
-    let pid = dev.await_line("compiler ").replace("compiler ", "");
+    let pid = dev.await_any_line("compiler ").replace("compiler ", "");
     // A process that has exited has no working directory, even before it is reaped.
     let is_running = || Path::new("/proc").join(&pid).join("cwd").exists();
     assert!(is_running());

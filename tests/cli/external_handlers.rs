@@ -54,7 +54,7 @@ fn dev_gives_the_worker_its_own_daemon_and_the_variables_of_its_types() {
     let mut dev = start(&project, "dev");
     let running = dev.await_line("jobq is running");
     let (_, url) = running.split_once("dashboard at ").unwrap();
-    let started = dev.await_line("started one");
+    let started = dev.await_any_line("started one");
     assert!(started.starts_with(&format!("started one with hello pa$$word 1 {url}: worker")), "{started}");
     assert!(started.ends_with(" -- report"), "{started}");
 
@@ -72,7 +72,7 @@ fn dev_restarts_the_worker_after_a_change_or_a_crash() {
     dev.await_line("started one");
     fs::write(project.path("rates.json"), "{}").unwrap();
     dev.await_line("rates.json changed");
-    eventually("a new worker", || (dev.log().matches("started one").count() == 2).then_some(()));
+    dev.await_line("started one");
 
     fs::write(project.path("jobs/report.js"), "broken").unwrap();
     dev.await_line("the Node worker starts again after the next change");
@@ -134,8 +134,8 @@ fn dev_says_what_it_has_not_read_from_the_env_file() {
     let project = application("[jobs.report]\nhandler = 'external'");
     fs::write(project.path(".env"), "\u{feff}HASH=a#b\nURL=${HOST}/a\nQUOTED='${x}#'\nPLAIN=1 # comment\n").unwrap();
     let mut dev = start(&project, "dev");
-    dev.await_line("HASH was skipped");
-    dev.await_line("URL was skipped");
+    dev.await_any_line("HASH was skipped");
+    dev.await_any_line("URL was skipped");
     dev.await_line("started one");
     assert_eq!(dev.log().matches("was skipped").count(), 2, "{}", dev.log());
     fs::write(project.path(".env"), "").unwrap();

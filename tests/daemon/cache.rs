@@ -149,7 +149,7 @@ fn the_cache_stays_within_its_size_and_every_plugin_still_serves() {
         project.plugin_bytes(&format!("p{number}"), &sparse_program(number));
         daemon.await_line(&format!("`p{number}.wasm` serves"));
     }
-    daemon.await_line("raise `plugins.cache_size`");
+    daemon.await_any_line("raise `plugins.cache_size`");
     assert_eq!(code_files(&project.path("cache")).len(), 2);
     assert_eq!(project.jobq(&["enqueue", "p3", "{}", "--wait=5m"]).code, 0);
 
@@ -175,7 +175,7 @@ fn the_cache_leaves_twice_the_disk_reserve() {
         project.plugin_bytes(&format!("p{number}"), &sparse_program(number));
         daemon.await_line(&format!("`p{number}.wasm` serves"));
     }
-    daemon.await_line("less than twice `disk_reserve` would be left");
+    daemon.await_any_line("less than twice `disk_reserve` would be left");
     let cache = format!("/proc/{}/cwd/disk/cache", daemon.pid());
     assert_eq!(code_files(Path::new(&cache)).len(), 1);
     daemon.stop();

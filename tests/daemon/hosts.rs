@@ -265,7 +265,7 @@ fn an_outage_of_the_server_is_logged_when_it_begins_and_when_it_ends() {
     project.await_plugin("echo", "serving");
     server.command("crash");
     daemon.await_line("lost the connection to PostgreSQL, reconnecting");
-    daemon.await_line("the database can't be reached");
+    daemon.await_any_line("the database can't be reached");
     server.command("start");
     daemon.await_line("reconnected to PostgreSQL after");
     project.await_status(&project.enqueue("echo", "1", &[]), "completed");

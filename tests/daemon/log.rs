@@ -105,7 +105,7 @@ fn rescues_and_deletions_are_logged() {
     eventually("it to run", || (project.count("SELECT coalesce(sum(busy), 0) FROM jobs__daemons") == 1).then_some(()));
     daemon.kill();
     let mut daemon = project.daemon();
-    let line = daemon.await_line("job rescued: its attempt was lost");
+    let line = daemon.await_any_line("job rescued: its attempt was lost");
     for part in [" WARN ", &format!("job={id}"), "type=spin", "outcome=lost", "status=dead"] {
         assert!(line.contains(part), "{part}: {line}");
     }
@@ -113,6 +113,6 @@ fn rescues_and_deletions_are_logged() {
     project.configure("[retention]\ndead = \"1h\"\n");
     project.sql().execute("UPDATE jobs SET completed_at = completed_at - 7200000", []).unwrap();
     let mut daemon = project.daemon();
-    daemon.await_line("finished jobs deleted after their retention period jobs=1");
+    daemon.await_any_line("finished jobs deleted after their retention period jobs=1");
     daemon.stop();
 }

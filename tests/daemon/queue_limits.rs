@@ -47,7 +47,7 @@ fn a_reload_changes_the_limits_and_reports_it() {
     let project = TestProject::new("[jobs.echo]\nmax_running = 3\nper_group = { rate = \"5/1m\" }\n");
     project.plugin("echo", "echo");
     let mut daemon = project.daemon();
-    daemon.await_line("`echo` has new limits on this queue: max_running 3, per group rate 5/1m");
+    daemon.await_any_line("`echo` has new limits on this queue: max_running 3, per group rate 5/1m");
     let output = project.jobq(&["enqueue", "echo"]);
     assert!(output.stderr.contains("the job has no `--group`"), "{output:?}");
     await_completed(&project, 1);
@@ -65,7 +65,7 @@ fn a_daemon_without_the_settings_removes_no_limit() {
     let project = TestProject::new("[jobs.echo]\nmax_running = 3\n");
     project.plugin("echo", "echo");
     let mut owner = project.daemon_without_auto_reload();
-    owner.await_line("`echo` has new limits");
+    owner.await_any_line("`echo` has new limits");
     project.await_plugin("echo", "serving");
     let limited = "SELECT count(*) FROM jobs__types WHERE max_running = 3";
 

@@ -91,7 +91,7 @@ fn files_that_cannot_be_plugins_are_reported_and_block_nothing() {
     ] {
         let line = format!("`{file}` serves nothing: {reason}");
         assert!(check.contains(&line), "{check}");
-        daemon.await_line(&line);
+        daemon.await_any_line(&line);
     }
     daemon.stop();
 }

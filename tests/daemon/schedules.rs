@@ -47,13 +47,13 @@ fn a_reload_adds_changes_and_removes_schedules() {
     let project = TestProject::new(SECONDLY);
     project.plugin("echo", "echo");
     let mut daemon = project.daemon();
-    daemon.await_line("configured schedules added: tick");
+    daemon.await_any_line("configured schedules added: tick");
     project.configure(
         "[schedules.tick]\ntype = \"echo\"\ncron = \"0 0 1 1 *\"\n[schedules.tock]\ntype = \"echo\"\nevery = \"1h\"\n",
     );
     daemon.signal("HUP");
     daemon.await_line("configured schedules added: tock");
-    daemon.await_line("configured schedules changed: tick");
+    daemon.await_any_line("configured schedules changed: tick");
     let next = format!(
         "SELECT count(*) FROM jobs__schedules WHERE name = 'tick' AND {} % 86400000 = 0",
         project.millis("next_at")
@@ -75,7 +75,7 @@ fn rows_by_sql_are_served_and_a_bad_one_stops_no_other() {
         ('bad', 'echo', '61 * * * *', 'UTC'), ('lost', 'echo', '* * * * *', 'Atlantis'), ('good', 'echo', '* * * * * *', 'UTC')";
     project.execute(insert);
     daemon.await_line("schedule `bad` enqueues nothing: cron `61 * * * *`: `61` is not a valid minute");
-    daemon.await_line("schedule `lost` enqueues nothing: zone: `Atlantis` is not a time zone");
+    daemon.await_any_line("schedule `lost` enqueues nothing: zone: `Atlantis` is not a time zone");
     let completed = "SELECT count(*) FROM jobs WHERE status = 'completed'";
     eventually("the jobs of the good one", || (project.count(completed) > 1).then_some(()));
     assert_eq!(project.count("SELECT count(*) FROM jobs__schedules WHERE error IS NOT NULL"), 2);
@@ -135,7 +135,7 @@ fn a_daemon_leaves_the_schedules_of_others_alone() {
 
     project.configure(&yearly("other"));
     let mut other = project.daemon();
-    other.await_line("configured schedules added: other");
+    other.await_any_line("configured schedules added: other");
     assert!(!other.log().contains("removed"), "{}", other.log());
     other.stop();
     project.execute("DELETE FROM jobs__schedules WHERE name = 'active'");
@@ -173,7 +173,7 @@ fn a_missed_slot_survives_another_daemon_starting_first() {
     project.execute(&format!("UPDATE jobs__schedules SET next_at = {missed}"));
     project.configure(&settings.replace("yearly", "other"));
     let mut other = project.daemon_without_auto_reload();
-    other.await_line("schedule `yearly` enqueues nothing");
+    other.await_any_line("schedule `yearly` enqueues nothing");
     project.configure(settings);
     let _owner = project.daemon();
     eventually("the missed job", || (project.count("SELECT count(*) FROM jobs") == 1).then_some(()));

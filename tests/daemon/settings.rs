@@ -3,8 +3,6 @@
 use std::fs;
 use std::process::Command;
 
-use jobq_harness::eventually;
-
 use crate::project::TestProject;
 
 #[test]
@@ -18,11 +16,11 @@ fn valid_settings_are_applied_and_invalid_ones_change_nothing() {
     project.configure("[defaults]\nmax_atempts = 7\n");
     daemon.signal("HUP");
     daemon.await_line("nothing was changed");
-    daemon.await_line("max_attempts");
+    daemon.await_any_line("max_attempts");
     project.configure("[queue]\ntable = \"other\"\n[defaults]\nmax_attempts = 2\nbackoff = { base = \"1h\" }\n");
     daemon.signal("HUP");
     daemon.await_line("settings reloaded; changed: [queue], [defaults]");
-    daemon.await_line("`queue.table` has changed");
+    daemon.await_any_line("`queue.table` has changed");
     project.configure("[defaults]\nmax_attempts = 2\nbackoff = { base = \"1h\" }\n");
     let id = project.enqueue("answers", fail, &[]);
     project.await_status(&id, "failed");
@@ -70,9 +68,8 @@ fn a_stop_after_a_reload_uses_the_new_grace_period() {
     daemon.await_line("settings reloaded; changed: type `mail` (added)");
     project.configure("[worker]\nshutdown_grace = \"2h\"\n[jobs.mail]\nplugin = \"e.wasm\"\npriority = 1\n");
     daemon.signal("HUP");
-    eventually("the change of the type", || {
-        daemon.log().lines().any(|line| line.ends_with("settings reloaded; changed: type `mail`")).then_some(())
-    });
+    let line = daemon.await_line("settings reloaded; changed: type `mail`");
+    assert!(line.ends_with("type `mail`"), "{line}");
     daemon.signal("TERM");
     daemon.await_line("running attempts have 2h to finish");
     assert!(daemon.await_end().success());

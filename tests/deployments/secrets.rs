@@ -85,7 +85,7 @@ fn with_the_wrong_key_a_daemon_is_not_ready_and_stores_no_secret() {
 
     let mut served = served.restart(NEW_KEY);
     served.await_readyz("JOBQ_SECRET_KEY doesn't open");
-    served.daemon.await_line("if the key is lost, run `jobq deployment delete acme.a`");
+    served.daemon.await_any_line("if the key is lost, run `jobq deployment delete acme.a`");
     for job_type in ["acme.a", "acme.b"] {
         served.try_deploy(job_type, &measuring(json!({ "ONE": VALUE }))).problem(409, "no_secret_key");
     }

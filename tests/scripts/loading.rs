@@ -59,7 +59,7 @@ fn top_level_randomness_and_time_differ_between_attempts() {
     let mut daemon = project.daemon();
     for (name, _) in sources {
         assert_ne!(project.job_result(name), project.job_result(name), "{name}");
-        let note = daemon.await_line(&format!("plugin `{name}.js`: top-level code"));
+        let note = daemon.await_any_line(&format!("plugin `{name}.js`: top-level code"));
         assert!(note.ends_with("runs in every attempt, unless its type has `reuse = true`"), "{note}");
     }
     let report = project.jobq(&["plugin", "inspect", "plugins/now.js"]).stdout;

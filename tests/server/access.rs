@@ -48,9 +48,9 @@ fn each_role_allows_its_own_requests() {
 fn with_tokens_other_machines_can_be_served() {
     let project = TestProject::new(&token("ops", "\"read\""));
     let mut daemon = project.daemon_with(&[("JOBQ_SERVER__LISTEN", "0.0.0.0:0")]);
-    let warning = daemon.await_line("clear text");
+    let warning = daemon.await_any_line("clear text");
     assert!(warning.contains("tls"), "{warning}");
-    daemon.await_line("dashboard at http://0.0.0.0:");
+    daemon.await_any_line("dashboard at http://0.0.0.0:");
 }
 
 #[test]
@@ -64,7 +64,7 @@ fn tls_with_a_certificate_that_is_renewed() {
     };
     let first = renew();
     let mut daemon = project.daemon_with(&[("JOBQ_SERVER__LISTEN", "127.0.0.1:0")]);
-    let ready = daemon.await_line("dashboard at https://");
+    let ready = daemon.await_any_line("dashboard at https://");
     let address = ready.rsplit("https://").next().unwrap().trim().to_owned();
     let get = |trusted: &rcgen::Certificate| {
         let mut roots = RootCertStore::empty();
@@ -96,7 +96,7 @@ fn tls_with_a_certificate_that_is_renewed() {
 fn a_daemon_serves_as_soon_as_its_certificate_can_be_read() {
     let project = TestProject::new("[server]\ntls = { cert = \"cert.pem\", key = \"key.pem\" }\n");
     let mut daemon = project.daemon_with(&[("JOBQ_SERVER__LISTEN", "127.0.0.1:0")]);
-    let warning = daemon.await_line("the HTTP API are unavailable");
+    let warning = daemon.await_any_line("the HTTP API are unavailable");
     assert!(warning.contains("cert.pem` does not exist; `tls` in [server]"), "{warning}");
     let made = generate_simple_self_signed(["localhost".to_owned()]).unwrap();
     std::fs::write(project.path("key.pem"), made.signing_key.serialize_pem()).unwrap();

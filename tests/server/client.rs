@@ -70,7 +70,7 @@ impl Served {
 
     /// Waits until an already started daemon listens, and wraps it.
     pub(crate) fn by(project: TestProject, mut daemon: Daemon) -> Self {
-        let ready = daemon.await_line("dashboard at http://");
+        let ready = daemon.await_any_line("dashboard at http://");
         let address = ready.rsplit("http://").next().unwrap().trim().parse().unwrap();
         Self { project, daemon, address }
     }

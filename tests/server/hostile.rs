@@ -89,7 +89,7 @@ fn abandoned_leases_and_invented_types_do_not_flood_the_log() {
     assert_eq!(served.post("/v1/jobs/bulk?force=true", &json!(jobs).to_string()).status, 200);
     served.post("/v1/work/claim", r#"{"types": ["invoice"], "max": 100}"#);
     served.project.sql().execute("UPDATE jobs SET lease_until = created_at WHERE status = 'running'", []).unwrap();
-    served.daemon.await_line("more jobs were rescued");
-    served.daemon.await_line("more jobs were cancelled");
+    served.daemon.await_any_line("more jobs were rescued");
+    served.daemon.await_any_line("more jobs were cancelled");
     assert!(served.daemon.log().lines().count() < 100, "{}", served.daemon.log());
 }

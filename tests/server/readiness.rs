@@ -32,7 +32,7 @@ fn a_bad_release_is_not_ready_but_runs_what_it_can() {
             project.plugin_bytes("junk", b"not a plugin");
         }
         let mut served = Served::start(project);
-        served.daemon.await_line(&format!("not ready: type `bad` {reason}"));
+        served.daemon.await_any_line(&format!("not ready: type `bad` {reason}"));
         let id = served.post("/v1/jobs", r#"{"type": "good"}"#).json()["id"].as_str().unwrap().to_owned();
         served.project.await_status(&id, "completed");
         served.await_readyz(NOT_IN_SERVICE);

@@ -31,7 +31,7 @@ fn a_taken_port_is_a_warning_until_it_is_free() {
     let other = TestProject::new("");
     other.plugin("echo", "echo");
     let mut daemon = other.daemon_with(&[("JOBQ_SERVER__LISTEN", &served.address.to_string())]);
-    let warning = daemon.await_line("the HTTP API are unavailable");
+    let warning = daemon.await_any_line("the HTTP API are unavailable");
     assert!(warning.contains("another program is listening there") && warning.contains("[server]"), "{warning}");
     let id = other.enqueue("echo", "1", &[]);
     other.await_status(&id, "completed");

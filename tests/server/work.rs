@@ -380,7 +380,7 @@ fn a_type_for_workers_is_served_by_no_daemon_and_reports_it() {
     let project = TestProject::new(SETTINGS);
     project.plugin("invoice", "echo").plugin("echo", "echo");
     let mut served = Served::start(project);
-    served.daemon.await_line("`invoice.wasm` serves nothing: [jobs.invoice] has `handler = \"external\"`");
+    served.daemon.await_any_line("`invoice.wasm` serves nothing: [jobs.invoice] has `handler = \"external\"`");
     assert!(served.daemon.log().contains("`invoice` (external workers)"), "{}", served.daemon.log());
     served.project.await_plugin("echo", "serving");
     let waiting = served.add(&json!({}));
