@@ -21,7 +21,7 @@ step_clippy() {
   cargo clippy --locked --profile ci --workspace --all-targets -- -D warnings
 }
 
-step sdks "run the unit tests of the SDKs for compiled languages"
+step sdks "run the unit tests of the SDKs for Go and Rust"
 step_sdks() {
   guest-sdk/ci.sh
 }

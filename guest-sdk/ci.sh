@@ -1,18 +1,12 @@
 #!/usr/bin/env bash
-# Runs the unit tests of the compiled languages' SDKs natively, against their fake hosts, and those of the JavaScript
-# bundler. sdk/ci.sh tests the SDKs of JavaScript and Python.
+# Runs the unit tests of the Go and Rust SDKs natively, against their fake hosts, and those of the JavaScript bundler.
+# sdk/ci.sh tests the SDKs of JavaScript and Python, and tests/toolchains/test_c_sdk.py that of C.
 set -euo pipefail
 cd "$(dirname "$0")"
 source ../tools/venv.sh
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-
-test_c() (
-  cd c/sdk/jobq
-  cc -Wall -Wextra {answer,fake,http,jobq_test,json,step,text}.c -o "$scratch/c"
-  "$scratch/c"
-)
 
 # The Go SDK is part of each project's module, so it has no go.mod of its own.
 test_go() (
@@ -32,7 +26,7 @@ test_rust() {
   cargo test --locked --quiet --manifest-path rust/sdk/Cargo.toml
 }
 
-for language in c go javascript rust; do
+for language in go javascript rust; do
   SECONDS=0
   "test_$language"
   echo "-- $language took $SECONDS s"

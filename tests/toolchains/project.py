@@ -123,7 +123,7 @@ class Project:
         return self.follow_readme("Test", self.test_environment() | env)
 
     def test_environment(self) -> dict:
-        """Has the tools that the build installed on its PATH. Native tests in Go and Zig need them."""
+        """Has the tools that the build installed on its PATH. The tests in Go and Zig need them."""
         pinned = REPO / "guest-sdk" / self.template.lang / "tools.txt"
         pins = set(pinned.read_text().split() if pinned.exists() else [])
         markers = TOOLS.glob("jobq-tools/*/installed")

@@ -1,5 +1,5 @@
 # make        builds __name__.wasm
-# make test   runs the native tests, then cases.ndjson against __name__.wasm
+# make test   runs cases.ndjson against __name__.wasm
 #
 # To use another compiler: make WASM_CC="python3 -m ziglang cc -target wasm32-wasi", or a WASI SDK's clang.
 # For a smaller file without source lines in traps: make WASM_DEBUG=-Wl,--strip-debug
@@ -22,21 +22,8 @@ __name__.wasm: handler.c $(SDK) $(HEADERS) $(BINDINGS) gen/job_handler.h
 	@$(WASM_CC) $(WASM_FLAGS) handler.c $(SDK) $(BINDINGS) -o build/$@
 	@mv build/$@ $@
 
-test: build/handler_test build/jobq_test __name__.wasm
-	./build/jobq_test
-	./build/handler_test
+test: __name__.wasm
 	$(JOBQ) plugin run ./__name__.wasm @cases.ndjson
-
-build/handler_test: handler_test.c handler.c $(SDK) $(HEADERS) jobq/fake.c jobq/fake.h | native
-	$(CC) -g -Wall -Wextra handler_test.c handler.c $(SDK) jobq/fake.c -o $@
-
-build/jobq_test: jobq/jobq_test.c $(SDK) $(HEADERS) jobq/fake.c jobq/fake.h | native
-	$(CC) -g -Wall -Wextra jobq/jobq_test.c $(SDK) jobq/fake.c -o $@
-
-native:
-	@command -v $(firstword $(CC)) >/dev/null || { \
-	  echo "error: the tests need a C compiler, and '$(firstword $(CC))' is missing: apt-get install gcc, or make test CC=clang-22" >&2; exit 1; }
-	@mkdir -p build
 
 tools:
 	@command -v $(firstword $(WASM_CC)) >/dev/null || { \
@@ -47,4 +34,4 @@ tools:
 clean:
 	rm -rf build __name__.wasm
 
-.PHONY: test native tools clean
+.PHONY: test tools clean

@@ -1,5 +1,5 @@
 # make        builds __name__.wasm
-# make test   runs the native tests, then cases.ndjson against __name__.wasm
+# make test   runs cases.ndjson against __name__.wasm
 #
 # To use your own Zig 0.17: make ZIG=zig
 # For a smaller file without source lines in traps: make STRIP=-fstrip
@@ -11,7 +11,7 @@ WASM = -target wasm32-wasi
 SDK = jobq/answer.c jobq/http.c jobq/json.c jobq/step.c jobq/text.c
 BINDINGS = jobq/host.c gen/job_handler.c gen/job_handler_component_type.o
 
-# The module `c` is the SDK's header, translated to Zig. The header of the fake host includes it.
+# The module `c` is the SDK's header, translated to Zig.
 __name__.wasm: $(wildcard *.zig jobq/* gen/*) | tools
 	@mkdir -p build
 	@$(ZIG) translate-c $(WASM) -lc jobq/jobq.h >build/jobq.zig
@@ -20,8 +20,6 @@ __name__.wasm: $(wildcard *.zig jobq/* gen/*) | tools
 	@mv build/$@ $@
 
 test: __name__.wasm
-	$(ZIG) translate-c -lc jobq/fake.h >build/fake.zig
-	$(ZIG) test -lc $(SDK) jobq/fake.c --dep c -Mroot=handler.zig -Mc=build/fake.zig
 	$(JOBQ) plugin run ./__name__.wasm @cases.ndjson
 
 tools:

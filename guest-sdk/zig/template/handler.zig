@@ -53,28 +53,3 @@ fn print(comptime format: []const u8, args: anytype) ![*:0]const u8 {
 fn json(value: anytype) ![*:0]const u8 {
     return print("{f}", .{std.json.fmt(value, .{})});
 }
-
-/// Runs the first attempt of a new job on the fake host of jobq/fake.h.
-fn expectAnswer(payload: [:0]const u8, kind: c.enum_jobq_answer_kind, text: []const u8, after_ms: u64) !void {
-    c.fake_reset();
-    const answer = c.fake_attempt(payload);
-    try std.testing.expectEqualStrings(text, if (answer.text == null) "" else std.mem.span(answer.text));
-    try std.testing.expectEqual(kind, answer.kind);
-    try std.testing.expectEqual(after_ms, answer.after_ms);
-}
-
-test "doubles" {
-    try expectAnswer("{\"n\": 2}", c.JOBQ_DONE, "{\"doubled\":4}", 0);
-    try std.testing.expectEqualStrings("doubling 2, attempt 1 of 3", std.mem.sliceTo(&c.fake.logged, 0));
-}
-
-test "what cannot be doubled is fatal" {
-    try expectAnswer("{\"n\": -1}", c.JOBQ_FATAL, "`n` is -1, which is not in 0 to 1000000", 0);
-    try expectAnswer("{}", c.JOBQ_FATAL, "bad payload: MissingField", 0);
-}
-
-test "the service decides about the rest" {
-    try expectAnswer("{\"n\": 2, \"service\": \"down\"}", c.JOBQ_RETRY, "the service is down", 0);
-    try expectAnswer("{\"n\": 2, \"service\": \"busy\"}", c.JOBQ_RETRY_AFTER, "the service is busy", 30_000);
-    try expectAnswer("{\"n\": 2, \"service\": \"closed\"}", c.JOBQ_SNOOZE, "", 60_000);
-}

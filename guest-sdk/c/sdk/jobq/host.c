@@ -1,4 +1,4 @@
-// Connects handler.c to the bindings in gen/. The only file that needs WebAssembly.
+// Connects handler.c to the bindings in gen/.
 
 #include "../gen/job_handler.h"
 #include "host.h"

@@ -1,10 +1,10 @@
-// The calls between step.c and its host, which is host.c or, in tests, fake.c. Handlers use jobq.h.
+// The calls between step.c and host.c, which converts them for the bindings. Handlers use jobq.h.
 #ifndef JOBQ_HOST_H
 #define JOBQ_HOST_H
 
 #include "jobq.h"
 
-// Runs the handler, with no step running.
+// Runs the handler. If that returns the failure of a step, the answer is fatal.
 struct jobq_answer step_run_handler(const struct jobq_job *job);
 
 enum host_step_state { HOST_STEP_OPEN, HOST_STEP_ENDED, HOST_STEP_BACKOFF };

@@ -1,4 +1,4 @@
-// The API for writing handlers. Nothing here needs WebAssembly, so handlers can be tested natively.
+// The API for writing handlers.
 #ifndef JOBQ_H
 #define JOBQ_H
 

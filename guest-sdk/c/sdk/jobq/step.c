@@ -1,4 +1,4 @@
-// The part of steps and waits that is the same on every host.
+// The rules of steps, waits and follow-up jobs. host.c makes their calls to the host.
 
 #include "host.h"
 
@@ -9,7 +9,6 @@
 static const char *running;
 
 struct jobq_answer step_run_handler(const struct jobq_job *job) {
-    running = NULL;
     struct jobq_answer answer = handle(job);
     if (answer.kind != JOBQ_STEP_FAILED)
         return answer;
