@@ -44,14 +44,14 @@ describe() {
       rebuild=engines/javascript/build.sh
       ;;
     dashboard)
-      sources=(dashboard/{src,public,index.html,package.json,package-lock.json,tsconfig.json,vite.config.ts})
-      outputs=(dashboard/dist)
-      rebuild="cd dashboard && npm ci && npm run build"
+      sources=(host/dashboard/{src,public,index.html,package.json,package-lock.json,tsconfig.json,vite.config.ts})
+      outputs=(host/dashboard/dist)
+      rebuild="cd host/dashboard && npm ci && npm run build"
       ;;
     api-types)
-      sources=(dashboard/types.mjs)
-      outputs=(dashboard/src/api/schema.ts)
-      rebuild="cd dashboard && npm ci && ../tools/with-daemon.sh ../target/debug/jobq npm run types && npm run build"
+      sources=(host/dashboard/types.mjs)
+      outputs=(host/dashboard/src/api/schema.ts)
+      rebuild="cd host/dashboard && npm ci && ../../tools/with-daemon.sh ../../target/debug/jobq npm run types && npm run build"
       ;;
     *) usage ;;
   esac

@@ -9,12 +9,13 @@ mod workspace;
 use std::fs;
 
 use jobq_harness::repository;
-use walkdir::WalkDir;
+use walkdir::{DirEntry, WalkDir};
 
 /// The Rust files below a directory of the repository: the path relative to that directory, and the text.
 fn rust_files(dir: &str) -> Vec<(String, String)> {
     let dir = repository().join(dir);
-    let entries = WalkDir::new(&dir).into_iter().filter_entry(|entry| entry.file_name() != "target");
+    let is_ours = |entry: &DirEntry| entry.file_name() != "target" && entry.file_name() != "node_modules";
+    let entries = WalkDir::new(&dir).into_iter().filter_entry(is_ours);
     let files: Vec<_> = entries
         .map(|entry| entry.unwrap().into_path())
         .filter(|path| path.extension().is_some_and(|extension| extension == "rs"))

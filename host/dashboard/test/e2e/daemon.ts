@@ -9,7 +9,7 @@ import { join, resolve } from 'node:path';
 
 import type { WorkJob, WorkJobs } from '../../src/api/schema';
 
-export const REPOSITORY = resolve(import.meta.dirname, '../../..');
+export const REPOSITORY = resolve(import.meta.dirname, '../../../..');
 /** Compiled plugins, for the next daemon. */
 const CACHE = resolve(import.meta.dirname, '../../node_modules/.cache/jobq');
 

@@ -12,7 +12,7 @@ npm run check
 npx vite build
 if [ -n "$(git status --porcelain -- dist)" ]; then
   git --no-pager diff --stat -- dist
-  echo "dashboard/dist is not what the sources build: run \`npm run build\` and commit it" >&2
+  echo "host/dashboard/dist is not what the sources build: run \`npm run build\` and commit it" >&2
   exit 1
 fi
 size=$(find dist -type f -exec gzip -9c {} + | wc -c)
