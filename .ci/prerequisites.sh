@@ -28,7 +28,7 @@ need_packages() {
   if [[ ! -e $scratch/installed ]]; then
     rm -rf "$scratch/packages"
     [[ -e /usr/share/keyrings/debian-archive-keyring.gpg ]] || apt_install debian-archive-keyring
-    dist/build "$scratch/packages"
+    tools/release/build "$scratch/packages"
     mkdir "$scratch/installed"
     tar -xzf "$scratch"/packages/jobq-*.tar.gz --strip-components=1 -C "$scratch/installed"
   fi

@@ -25,9 +25,9 @@ jobs:
       - uses: ./.github/actions/setup
       # The runner already has jq, runc and skopeo.
       - run: sudo apt-get update && sudo apt-get install --yes debian-archive-keyring umoci
-      - run: dist/build "$RUNNER_TEMP/packages"
-      - run: dist/test "$RUNNER_TEMP/packages"
-      - run: sudo dist/test-image "$RUNNER_TEMP/packages"
+      - run: tools/release/build "$RUNNER_TEMP/packages"
+      - run: tools/release/test "$RUNNER_TEMP/packages"
+      - run: sudo tools/release/test-image "$RUNNER_TEMP/packages"
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.os }}
@@ -45,6 +45,6 @@ jobs:
       - uses: actions/download-artifact@v4
         with:
           path: ${{ runner.temp }}/packages
-      - run: dist/release "$GITHUB_REF_NAME" "$RUNNER_TEMP"/packages/*
+      - run: tools/release/release "$GITHUB_REF_NAME" "$RUNNER_TEMP"/packages/*
         env:
           GH_TOKEN: ${{ github.token }}

@@ -1,5 +1,5 @@
 //! The hidden commands that compile: `jobq compile-plugin`, which other commands start as a child process, and
-//! `jobq precompile-engines`, which `dist/build` runs.
+//! `jobq precompile-engines`, which `tools/release/build` runs.
 
 use std::io::{self, Write};
 use std::path::PathBuf;

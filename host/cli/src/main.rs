@@ -8,7 +8,7 @@ fn main() -> ExitCode {
     jobq::cli::main(embedded())
 }
 
-/// `dist/build` builds the binary, runs it to build and compile the engines, and rebuilds it with the results embedded.
+/// `tools/release/build` builds the binary, runs it to build and compile the engines, and rebuilds it with the results embedded.
 /// They are included in this crate so that no library has to be recompiled.
 #[cfg(jobq_precompiled)]
 fn embedded() -> Embedded {

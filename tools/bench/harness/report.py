@@ -26,7 +26,7 @@ PARTS = {
     "postgres-idle": daemons.idle,
 }
 
-FIGURES, DOCUMENT, CHART = "bench/figures.json", "docs/design/performance.md", "docs/images/performance.svg"
+FIGURES, DOCUMENT, CHART = "tools/bench/figures.json", "docs/design/performance.md", "docs/images/performance.svg"
 
 
 def main() -> int:
@@ -53,7 +53,7 @@ def main() -> int:
         write(arguments.out / DOCUMENT, document.fill((REPO / DOCUMENT).read_text(), figures))
         log(f"wrote {arguments.out / DOCUMENT}")
     if failed:
-        log(f"error: some parts failed; to repeat them, run: bench/run report {' '.join(failed)}")
+        log(f"error: some parts failed; to repeat them, run: tools/bench/run report {' '.join(failed)}")
     return 1 if failed else 0
 
 
@@ -76,7 +76,7 @@ def write(path: Path, text: str) -> None:
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="bench/run report", description=__doc__)
+    parser = argparse.ArgumentParser(prog="tools/bench/run report", description=__doc__)
     add = parser.add_argument
     add("parts", nargs="*", metavar="PART", help=f"repeat only these, and keep the other figures: {', '.join(PARTS)}")
     add("--dir", type=Path, default=Path("/var/tmp"), help="a directory on the disk to measure (default: /var/tmp)")

@@ -12,18 +12,18 @@ from pathlib import Path
 
 from harness.processes import log, run
 
-REPO = Path(__file__).resolve().parents[2]
+REPO = Path(__file__).resolve().parents[3]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "jobq-peers").resolve()
 JOBQ = Path(os.environ.get("JOBQ") or REPO / "target/release/jobq").resolve()
 
-# The dependencies of bench/jobs/python, for workers.
+# The dependencies of tools/bench/jobs/python, for workers.
 NATIVE_PACKAGES = CACHE / "jobs-packages"
 
 # The file extension of each template's plugin.
 TEMPLATES = {"go": "wasm", "js": "js", "python": "py"}
 PREBUILT_HANDLERS = {
     "noop": REPO / "tests/guests/noop.wasm",
-    "notify": REPO / "bench/peers/jobq-python/notify.py",
+    "notify": REPO / "tools/bench/peers/jobq-python/notify.py",
     "sleep": REPO / "tests/guests/sleep.wasm",
     "webhook": REPO / "plugins/webhook.wasm",
 }
@@ -55,14 +55,14 @@ def venv(directory: Path) -> Path:
 
 
 def language(driver: str) -> str:
-    return "Python" if (REPO / "bench/peers" / driver / "driver.py").exists() else "Node"
+    return "Python" if (REPO / "tools/bench/peers" / driver / "driver.py").exists() else "Node"
 
 
 @functools.cache
 def driver(name: str) -> list[Path]:
     """Installs a driver's packages, and returns the command that starts it."""
     peers = CACHE / "peers"
-    shutil.copytree(REPO / "bench/peers", peers, dirs_exist_ok=True)
+    shutil.copytree(REPO / "tools/bench/peers", peers, dirs_exist_ok=True)
     home = peers / name
     if language(name) == "Python":
         return [venv(home) / "bin/python", home / "driver.py"]
@@ -79,9 +79,9 @@ def driver(name: str) -> list[Path]:
 
 @functools.cache
 def application(language: str) -> Path:
-    """Installs the dependencies of an application in bench/jobs, bundles its handlers, and returns its directory."""
+    """Installs the dependencies of an application in tools/bench/jobs, bundles its handlers, and returns its directory."""
     home = CACHE / "jobs" / language
-    shutil.copytree(REPO / "bench/jobs" / language, home, dirs_exist_ok=True)
+    shutil.copytree(REPO / "tools/bench/jobs" / language, home, dirs_exist_ok=True)
     if language == "js":
         once("jobs-js", home / "package.json", lambda: run("npm", "install", "--no-audit", "--no-fund", cwd=home))
     else:
@@ -95,7 +95,7 @@ def application(language: str) -> Path:
 
 @functools.cache
 def handler(name: str) -> Path:
-    """Returns a prebuilt handler, the bundle of a file in bench/jobs, or the unmodified template of a language."""
+    """Returns a prebuilt handler, the bundle of a file in tools/bench/jobs, or the unmodified template of a language."""
     if "/" in name:
         file = Path(name)
         (bundle,) = application(file.parts[0]).glob(f"plugins/{file.stem}.*")

@@ -1,11 +1,11 @@
 """Measures what thousands of idle deployed scripts cost a daemon.
 
-    bench/run deployments [--types N] [--database URL]
+    tools/bench/run deployments [--types N] [--database URL]
 
 Two queues have the same busy type, and one of them also has N different scripts. All are deployed through the API. The
 queues are in SQLite unless --database names an empty PostgreSQL database:
 
-    pg_virtualenv -t bench/run deployments --database postgres://
+    pg_virtualenv -t tools/bench/run deployments --database postgres://
 """
 
 import argparse
@@ -199,7 +199,7 @@ def measure(alone: Queue, crowded: Queue, types: int, jobs: int, rounds: int) ->
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="bench/run deployments", description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(prog="tools/bench/run deployments", description=__doc__.splitlines()[0])
     parser.add_argument("--types", type=int, default=5_000, help="the number of deployed scripts, from 2 to 10,000")
     parser.add_argument("--jobs", type=int, default=5_000, help="the jobs of the busy type in each round")
     parser.add_argument("--rounds", type=int, default=25, help="the rounds of each comparison of throughput")

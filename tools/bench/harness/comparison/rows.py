@@ -11,7 +11,7 @@ CONCURRENCY = 64
 class Row:
     name: str
     store: str
-    # A directory of bench/peers.
+    # A directory of tools/bench/peers.
     driver: str
     # For jobq: "external", or a name that `install.handler` accepts.
     handler: str | None = None
@@ -23,7 +23,7 @@ class Row:
     direct: bool = False
     # Whether the sandbox reuses instances.
     reuse: bool = False
-    # For a worker: the file in bench/jobs whose `handle` it calls for each job.
+    # For a worker: the file in tools/bench/jobs whose `handle` it calls for each job.
     job: str | None = None
 
     @property

@@ -10,14 +10,14 @@ from harness.counts import instructions, system_calls
 from harness.install import REPO
 from harness.services.daemon import isolate_environment
 
-BASELINES = REPO / "bench/counts.json"
+BASELINES = REPO / "tools/bench/counts.json"
 
 # The function that takes each count, and by how much the count may exceed its baseline.
 COUNTS = {"instructions": (instructions.per_job, 0.05), "system calls": (system_calls.per_job, 0.10)}
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="bench/run counts", description=__doc__)
+    parser = argparse.ArgumentParser(prog="tools/bench/run counts", description=__doc__)
     parser.add_argument("--update", action="store_true", help="make the current counts the baseline")
     update = parser.parse_args().update
 
@@ -38,7 +38,7 @@ def main() -> None:
     elif architecture in baselines:
         compare(counts, baselines[architecture])
     else:
-        print(f"warning: there is no baseline for {architecture}; add one with `bench/run counts --update`")
+        print(f"warning: there is no baseline for {architecture}; add one with `tools/bench/run counts --update`")
 
 
 def compare(counts: dict[str, float], baseline: dict[str, float]) -> None:
@@ -49,9 +49,9 @@ def compare(counts: dict[str, float], baseline: dict[str, float]) -> None:
         if change > tolerance:
             has_risen = True
         if change < -tolerance:
-            print("warning: the baseline is high enough to hide a rise; lower it with `bench/run counts --update`")
+            print("warning: the baseline is high enough to hide a rise; lower it with `tools/bench/run counts --update`")
     if has_risen:
-        sys.exit("error: jobs have become more expensive; to accept that, run `bench/run counts --update`")
+        sys.exit("error: jobs have become more expensive; to accept that, run `tools/bench/run counts --update`")
 
 
 if __name__ == "__main__":

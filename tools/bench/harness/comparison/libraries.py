@@ -1,4 +1,4 @@
-"""The CPU time of the handlers in bench/jobs: in fresh and reused instances, in jobq's worker, and on another queue."""
+"""The CPU time of the handlers in tools/bench/jobs: in fresh and reused instances, in jobq's worker, and on another queue."""
 
 import re
 import socket
@@ -24,7 +24,7 @@ FRESH_SHARE = 4
 
 class Job(NamedTuple):
     name: str
-    # Its file in bench/jobs.
+    # Its file in tools/bench/jobs.
     file: str
     # The number of jobs in a run.
     size: int
