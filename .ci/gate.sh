@@ -1,7 +1,7 @@
 # The steps of the merge gate.
 
 # Crates outside the workspace that also build natively.
-guest_manifests=(guest-sdk/rust/sdk/Cargo.toml plugins/*/Cargo.toml)
+guest_manifests=(guest-sdk/rust/sdk/Cargo.toml plugins/src/*/Cargo.toml)
 
 step products "check that committed build products match their sources"
 step_products() {

@@ -45,7 +45,7 @@ main() {
     say "plugins"
     local plugin
     for plugin in "${shipped[@]}"; do
-        build "plugins/$plugin"
+        build "plugins/src/$plugin"
         component "$built/$plugin.wasm" "$plugins/$plugin.wasm"
     done
     # generate_report stays a core module to keep its exit status. The standard adapter would report every failure as 1.
@@ -94,7 +94,7 @@ use_debian_toolchain() {
 # Panic messages contain the paths of source files. Remapping those paths makes the output the same on every machine.
 hide_paths() {
     local package registry flags=()
-    for package in "${shipped[@]/#/plugins/}" tests/guests; do
+    for package in "${shipped[@]/#/plugins/src/}" tests/guests; do
         "${cargo[@]}" fetch --quiet --locked --manifest-path "$checkout/$package/Cargo.toml"
     done
     for registry in "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*; do

@@ -11,13 +11,14 @@ export LC_ALL=C
 
 # Sets `sources`, `outputs` and `rebuild` for a product.
 describe() {
-  local wasm_build=(wit tools/guests.sh tools/wasi-rust.sh tools/componentize) crates=(plugins/*/Cargo.toml)
+  local wasm_build=(wit tools/guests.sh tools/wasi-rust.sh tools/componentize) crates=(plugins/src/*/Cargo.toml)
   crates=("${crates[@]%/*}")
   case $1 in
     plugins)
       sources=("${wasm_build[@]}" "${crates[@]}" guest-sdk/rust/sdk/{Cargo.toml,src,wit})
       # Not *.wasm: users add their own plugins to this directory.
-      outputs=("${crates[@]/%/.wasm}")
+      outputs=("${crates[@]/src\//}")
+      outputs=("${outputs[@]/%/.wasm}")
       rebuild=tools/guests.sh
       ;;
     test-guests)
