@@ -1,6 +1,6 @@
 //! The worker's decisions as pure state machines: an event and an instant go in, actions come out.
 //!
-//! Nothing here reads a clock, waits, or calls the store; `tests/tidy` enforces that. The loops in `pool` and
+//! Nothing here reads a clock, waits, or calls the store; `tests/e2e/tidy` enforces that. The loops in `pool` and
 //! `maintenance` perform the actions, and `simulation` runs the machines against an in-memory store with a fake clock.
 
 pub(crate) mod active_types;

@@ -27,7 +27,7 @@ fn every_route_has_a_limit() {
     for (path, methods) in description["paths"].as_object().unwrap() {
         routes.extend(methods.as_object().unwrap().keys().map(|method| format!("{} {path}", method.to_uppercase())));
     }
-    assert_listed(include_str!("../../host/daemon/src/server/bounds.txt"), &routes);
+    assert_listed(include_str!("../../../host/daemon/src/server/bounds.txt"), &routes);
 }
 
 #[test]
@@ -41,5 +41,5 @@ fn every_command_has_a_limit() {
             commands.insert(name);
         }
     }
-    assert_listed(include_str!("../../host/cli/src/bounds.txt"), &commands);
+    assert_listed(include_str!("../../../host/cli/src/bounds.txt"), &commands);
 }

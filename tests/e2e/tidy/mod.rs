@@ -80,7 +80,7 @@ fn the_tests_of_the_invariants_and_guarantees_exist() {
     let listed = read("tests/INVARIANTS.md") + &read("tests/GUARANTEES.md");
     let mut named: Vec<&str> = listed.split('`').filter(|text| text.contains("::") && !text.contains(' ')).collect();
     assert!(named.len() > 30, "only {named:?}");
-    let files = ["tests", "host/queue/tests/queue", "host/sandbox/tests"].map(rust_files).concat();
+    let files = ["tests/e2e", "host/queue/tests/queue", "host/sandbox/tests"].map(rust_files).concat();
     named.retain(|name| {
         let (module, test) = name.rsplit_once("::").unwrap();
         let file = module.replace("::", "/") + ".rs";

@@ -11,7 +11,7 @@ fn find(start: &str, breaks_rule: fn(&str) -> bool) -> Vec<String> {
     for dir in DIRS {
         for (path, code) in sources(dir) {
             // This file has examples of what it forbids.
-            if dir == "tests" && path == "tidy/style.rs" {
+            if dir == "tests" && path == "e2e/tidy/style.rs" {
                 continue;
             }
             for (index, _) in code.match_indices(start) {
