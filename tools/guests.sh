@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds every committed .wasm from its source: the plugins that ship and the guests of the tests.
 #
-#   tools/guests.sh              over the committed ones: plugins/*.wasm and tests/guests/*.wasm
+#   tools/guests.sh              over the committed ones: plugins/*.wasm and tests/support/guests/*.wasm
 #   tools/guests.sh --out DIR    DIR/plugins/*.wasm and DIR/guests/*.wasm
 #
 # With rustup's targets for WASI, which it adds, this is a plain `cargo build`. Where rustup can't get them, it takes Debian's
@@ -17,7 +17,7 @@ checkout=/tmp/jobq-checkout
 shipped=(process_csv send_email generate_report flaky webhook thumbnail)
 
 main() {
-    local plugins=$repo/plugins guests=$repo/tests/guests
+    local plugins=$repo/plugins guests=$repo/tests/support/guests
     if [[ ${1-} == --out && -n ${2-} && $# -eq 2 ]]; then
         plugins=$2/plugins
         guests=$2/guests
@@ -52,12 +52,12 @@ main() {
     install -m 644 "$built/generate_report.wasm" "$plugins/generate_report.wasm"
 
     say "guests"
-    build tests/guests --examples --bins
+    build tests/support/guests --examples --bins
     local source
-    for source in "$repo"/tests/guests/handlers/*.rs; do
+    for source in "$repo"/tests/support/guests/handlers/*.rs; do
         component "$built/examples/$(basename "$source" .rs).wasm" "$guests/$(basename "$source" .rs).wasm"
     done
-    for source in "$repo"/tests/guests/wat/*.wat; do
+    for source in "$repo"/tests/support/guests/wat/*.wat; do
         component "$source" "$guests/$(basename "$source" .wat).wasm"
     done
     component "$built/program.wasm" "$guests/program.wasm"
@@ -77,10 +77,10 @@ main() {
 # `std::net` needs WASI preview 2, which Debian's toolchain lacks. With that toolchain, the committed file is kept.
 build_tcp_stream() {
     if has_wasi_target wasm32-wasip2; then
-        target=wasm32-wasip2 build tests/guests --bin tcp_stream
+        target=wasm32-wasip2 build tests/support/guests --bin tcp_stream
         component "$CARGO_TARGET_DIR/wasm32-wasip2/release/tcp_stream.wasm" "$guests/tcp_stream.wasm"
-    elif [[ $guests != "$repo/tests/guests" ]]; then
-        cp "$repo/tests/guests/tcp_stream.wasm" "$guests"
+    elif [[ $guests != "$repo/tests/support/guests" ]]; then
+        cp "$repo/tests/support/guests/tcp_stream.wasm" "$guests"
     fi
 }
 
@@ -94,7 +94,7 @@ use_debian_toolchain() {
 # Panic messages contain the paths of source files. Remapping those paths makes the output the same on every machine.
 hide_paths() {
     local package registry flags=()
-    for package in "${shipped[@]/#/plugins/src/}" tests/guests; do
+    for package in "${shipped[@]/#/plugins/src/}" tests/support/guests; do
         "${cargo[@]}" fetch --quiet --locked --manifest-path "$checkout/$package/Cargo.toml"
     done
     for registry in "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*; do

@@ -22,8 +22,8 @@ describe() {
       rebuild=tools/guests.sh
       ;;
     test-guests)
-      sources=("${wasm_build[@]}" tests/guests/{Cargo.*,*.rs,*/})
-      outputs=(tests/guests/*.wasm)
+      sources=("${wasm_build[@]}" tests/support/guests/{Cargo.*,*.rs,*/})
+      outputs=(tests/support/guests/*.wasm)
       rebuild=tools/guests.sh
       ;;
     bindings)

@@ -1,4 +1,4 @@
-//! Queues saved from earlier releases by `tests/upgrade/capture` can be upgraded, and their jobs finish.
+//! Queues saved from earlier releases by `tests/support/upgrade/capture` can be upgraded, and their jobs finish.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use crate::scripts::compile_engine;
 
 /// Restores a saved queue. On PostgreSQL, each `test` gets a schema of its own.
 fn restore(release: &str, test: &str) -> TestProject {
-    let fixtures = repository().join("tests/upgrade").join(release);
+    let fixtures = repository().join("tests/support/upgrade").join(release);
     let saved_schema = format!("release_{}", release.replace('.', "_"));
     let schema = format!("{saved_schema}_{test}");
     let server = (Backend::current() == Backend::Postgres).then(|| Server { url: postgres::url().to_owned(), schema });

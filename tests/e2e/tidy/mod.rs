@@ -37,7 +37,7 @@ const IMPURE: [&str; 6] = ["::now()", "tokio", "async ", "tracing::", "fastrand"
 #[test]
 fn state_machines_read_no_clock_and_do_not_wait() {
     let mut broken = Vec::new();
-    let model = sources("tests/memory-store/src").into_iter().filter(|(path, _)| path != "store.rs");
+    let model = sources("tests/support/memory-store/src").into_iter().filter(|(path, _)| path != "store.rs");
     for (path, code) in ["host/worker/src/machine", "host/queue/src/policy"].into_iter().flat_map(sources).chain(model)
     {
         if path.ends_with("/tests.rs") {

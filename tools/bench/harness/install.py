@@ -22,9 +22,9 @@ NATIVE_PACKAGES = CACHE / "jobs-packages"
 # The file extension of each template's plugin.
 TEMPLATES = {"go": "wasm", "js": "js", "python": "py"}
 PREBUILT_HANDLERS = {
-    "noop": REPO / "tests/guests/noop.wasm",
+    "noop": REPO / "tests/support/guests/noop.wasm",
     "notify": REPO / "tools/bench/peers/jobq-python/notify.py",
-    "sleep": REPO / "tests/guests/sleep.wasm",
+    "sleep": REPO / "tests/support/guests/sleep.wasm",
     "webhook": REPO / "plugins/webhook.wasm",
 }
 

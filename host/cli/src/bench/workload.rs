@@ -5,7 +5,7 @@ use jobq_queue::{JobType, NewJob, Payload};
 use jobq_sandbox::plugins::WASM;
 use serde::Serialize;
 
-/// A component whose handler returns at once (source: `tests/guests/wat/noop.wat`).
+/// A component whose handler returns at once (source: `tests/support/guests/wat/noop.wat`).
 const NOOP: &[u8] = include_bytes!("../../embedded/bench/noop.wasm");
 
 /// A handler and its payload.

@@ -51,7 +51,7 @@ test('deployments are marked in the charts, and a type shows its versions', asyn
     await expect.poll(async () => ((await serving()) ?? before) !== before, { timeout: 120_000 }).toBe(true);
     return (await serving())!;
   };
-  const first = await deploy('tests/guests/noop.wasm');
+  const first = await deploy('tests/support/guests/noop.wasm');
   await daemon.run({});
   const second = await deploy('plugins/flaky.wasm');
 

@@ -16,7 +16,7 @@ const VERSIONS: [&str; 2] = ["0.1.0", "0.1.1"];
 
 /// The guest of this version.
 fn guest(version: &str, form: &str, payload: &str) -> Run {
-    let path = jobq_harness::repository().join("tests/contract").join(version).join(form);
+    let path = jobq_harness::repository().join("tests/support/contract").join(version).join(form);
     let wasm = std::fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     Run::of(load(&wasm, Metering::Fuel).expect("it loads"), payload)
 }

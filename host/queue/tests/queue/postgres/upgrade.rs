@@ -54,7 +54,7 @@ async fn migrate(admin: &Client, options: &PostgresOptions, older: i64) {
 
 /// Loads the queue that jobq 0.3.0 saved into the schema of `options`.
 pub(super) fn restore_0_3_0(options: &PostgresOptions) {
-    let dump = fs::read_to_string(repository().join("tests/upgrade/0.3.0/postgres.sql")).unwrap();
+    let dump = fs::read_to_string(repository().join("tests/support/upgrade/0.3.0/postgres.sql")).unwrap();
     let name = options.schema.as_str();
     // The dump has the report of a killed daemon, which must not look recent whatever this machine's clock says.
     let script = format!("{} UPDATE {name}.jobs__daemons SET seen_at = 'epoch'", dump.replace("release_0_3_0", name));

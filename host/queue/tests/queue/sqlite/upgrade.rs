@@ -12,7 +12,7 @@ use crate::store::job;
 
 pub(crate) fn queue_of_0_3_0() -> File {
     let file = File::new();
-    fs::copy(repository().join("tests/upgrade/0.3.0/sqlite.db"), file.path()).unwrap();
+    fs::copy(repository().join("tests/support/upgrade/0.3.0/sqlite.db"), file.path()).unwrap();
     // The file is a backup, so it isn't in WAL mode as a queue in use would be. It also has the report of a killed
     // daemon, which must not look recent whatever this machine's clock says.
     execute(&file, "PRAGMA journal_mode = wal; UPDATE jobs__daemons SET seen_at = 0");

@@ -1,7 +1,7 @@
 //! The handler contract in Rust, and what the guests share: how they read a payload and write a result.
 
 wit_bindgen::generate!({
-    path: "../../wit",
+    path: "../../../wit",
     world: "job-handler",
     pub_export_macro: true,
     export_macro_name: "export_handler",
