@@ -13,12 +13,12 @@ run_model() {
     cargo test --locked --profile "$2" -p jobq-queue --test queue model::
 }
 
-# run_cluster OPTION...: runs tests/drill/cluster on each database.
+# run_cluster OPTION...: runs tests/suites/drill/cluster on each database.
 run_cluster() {
   need_binaries
   install_test_tools
-  tests/drill/cluster --jobq "$JOBQ" "$@"
-  pg_virtualenv -t tests/drill/cluster --jobq "$JOBQ" --database postgres:// "$@"
+  tests/suites/drill/cluster --jobq "$JOBQ" "$@"
+  pg_virtualenv -t tests/suites/drill/cluster --jobq "$JOBQ" --database postgres:// "$@"
 }
 
 # run_replay SEEDS
@@ -27,9 +27,9 @@ run_replay() {
   install_test_tools
   need_venv clients "$(<sdk/python/requirements-dev.txt)"
   [[ -d sdk/js/node_modules ]] || (cd sdk/js && npm ci --no-audit --no-fund --ignore-scripts)
-  "$tools/bin/python" -B tests/replay/run --jobq "$JOBQ" --seeds "$1"
-  "$tools/bin/python" -B tests/replay/run --jobq "$JOBQ" --seeds "$1" --reuse --targets javascript python
-  pg_virtualenv -t "$tools/bin/python" -B tests/replay/run --jobq "$JOBQ" --seeds "$1" --database postgres://
+  "$tools/bin/python" -B tests/suites/replay/run --jobq "$JOBQ" --seeds "$1"
+  "$tools/bin/python" -B tests/suites/replay/run --jobq "$JOBQ" --seeds "$1" --reuse --targets javascript python
+  pg_virtualenv -t "$tools/bin/python" -B tests/suites/replay/run --jobq "$JOBQ" --seeds "$1" --database postgres://
 }
 
 # run_libraries PYTEST_OPTION...
@@ -38,5 +38,5 @@ run_libraries() {
   install_test_tools
   command -v redis-server >/dev/null || apt_install --no-install-recommends redis-server
   # `worksteal` keeps neighbouring tests in one process, so that few projects are built twice.
-  tests/toolchains/run test_libraries.py -n auto --dist worksteal "$@"
+  tests/suites/toolchains/run test_libraries.py -n auto --dist worksteal "$@"
 }

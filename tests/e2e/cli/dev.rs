@@ -1,4 +1,4 @@
-//! `jobq dev`, with a script in place of a compiler. `tests/toolchains` tests it with the bundler.
+//! `jobq dev`, with a script in place of a compiler. `tests/suites/toolchains` tests it with the bundler.
 
 use std::fs;
 use std::path::Path;

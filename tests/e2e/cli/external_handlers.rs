@@ -1,4 +1,4 @@
-//! How the tools treat `handler = "external"`, with a shell script in place of the worker. `tests/toolchains` tests them
+//! How the tools treat `handler = "external"`, with a shell script in place of the worker. `tests/suites/toolchains` tests them
 //! with the real packages.
 
 use std::fs;

@@ -1,4 +1,4 @@
-//! `jobq plugin build`, with a script in place of a compiler. `tests/toolchains` uses real ones.
+//! `jobq plugin build`, with a script in place of a compiler. `tests/suites/toolchains` uses real ones.
 
 use std::fs;
 use std::process::Command;

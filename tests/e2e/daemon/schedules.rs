@@ -23,7 +23,7 @@ fn slots(project: &TestProject) -> Vec<i64> {
     slots
 }
 
-/// `tests/drill/schedules` runs the same scenario for several minutes.
+/// `tests/suites/drill/schedules` runs the same scenario for several minutes.
 #[test]
 fn each_slot_has_exactly_one_job_however_often_daemons_are_killed() {
     let project = TestProject::new("[schedules.tick]\ntype = \"unserved\"\nevery = \"1s\"\n");

@@ -1,4 +1,4 @@
-//! Workflows follow the five rules, and an operator can repair them. `tests/replay/` generates many more.
+//! Workflows follow the five rules, and an operator can repair them. `tests/suites/replay/` generates many more.
 
 use jobq_harness::eventually;
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! The packages that the engine contains. `tests/toolchains` compares them with native runs.
+//! The packages that the engine contains. `tests/suites/toolchains` compares them with native runs.
 
 use serde_json::json;
 

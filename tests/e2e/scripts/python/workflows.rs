@@ -1,4 +1,4 @@
-//! The rules for workflows hold in the Python sandbox. `tests/replay/` generates many more workflows.
+//! The rules for workflows hold in the Python sandbox. `tests/suites/replay/` generates many more workflows.
 
 use serde_json::json;
 

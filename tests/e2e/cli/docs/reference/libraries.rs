@@ -1,4 +1,4 @@
-//! `libraries.md`, from the checks in `tests/toolchains/libraries/` that name a `library`.
+//! `libraries.md`, from the checks in `tests/suites/toolchains/libraries/` that name a `library`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -32,7 +32,7 @@ pub(super) fn page() -> Vec<String> {
 
 fn libraries(language: &str, version_of: VersionOf) -> String {
     let mut rows = Vec::new();
-    for project in entries(&repository().join("tests/toolchains/libraries").join(language)) {
+    for project in entries(&repository().join("tests/suites/toolchains/libraries").join(language)) {
         if project.join("checks.toml").exists() {
             rows.extend(rows_of(&project, version_of));
         }

@@ -50,7 +50,7 @@ fn the_metrics_page_is_up_to_date() {
 
 #[test]
 fn the_libraries_page_is_up_to_date() {
-    check("libraries", "tests/toolchains/libraries", &libraries::page());
+    check("libraries", "tests/suites/toolchains/libraries", &libraries::page());
 }
 
 fn openapi() -> Value {
