@@ -25,8 +25,8 @@ run_cluster() {
 run_replay() {
   need_python_engine
   install_test_tools
-  need_venv clients "$(<sdk/python/requirements-dev.txt)"
-  [[ -d sdk/js/node_modules ]] || (cd sdk/js && npm ci --no-audit --no-fund --ignore-scripts)
+  need_venv clients "$(<guest-sdk/python/sdk/requirements-dev.txt)"
+  [[ -d guest-sdk/js/sdk/node_modules ]] || (cd guest-sdk/js/sdk && npm ci --no-audit --no-fund --ignore-scripts)
   "$tools/bin/python" -B tests/suites/replay/run --jobq "$JOBQ" --seeds "$1"
   "$tools/bin/python" -B tests/suites/replay/run --jobq "$JOBQ" --seeds "$1" --reuse --targets javascript python
   pg_virtualenv -t "$tools/bin/python" -B tests/suites/replay/run --jobq "$JOBQ" --seeds "$1" --database postgres://

@@ -55,7 +55,7 @@ step_client_units() {
   need_binaries
   need_python_engine
   command -v c++ >/dev/null || apt_install g++
-  sdk/ci.sh --unit
+  tests/suites/sdk/run --unit
 }
 
 step api-types "check that the dashboard's API types match the OpenAPI document"

@@ -39,7 +39,7 @@ describe() {
       sources=(
         wit engines/{engine.wit,memory.wat} tools/wasi-rust.sh tools/componentize
         engines/javascript/{Cargo.*,package*.json,build.sh,bundle.js,patches,runtime,src}
-        sdk/js/src/{errors.js,handler/*.js,values,workflow} guest-sdk/js/bundler/node-modules.js
+        guest-sdk/js/sdk/src/{errors.js,handler/*.js,values,workflow} guest-sdk/js/bundler/node-modules.js
       )
       outputs=(host/sandbox/engines/javascript.wasm.br)
       rebuild=engines/javascript/build.sh

@@ -87,7 +87,7 @@ const modules = {
     esbuild.onResolve({ filter: /^[^.]/ }, ({ path, kind }) => {
       const name = path.replace(/^node:/, '')
       if (kind === 'entry-point') return undefined
-      if (name.startsWith('#sdk/')) return { path: resolve('../../sdk/js/src', name.slice('#sdk/'.length)) }
+      if (name.startsWith('#sdk/')) return { path: resolve('../../guest-sdk/js/sdk/src', name.slice('#sdk/'.length)) }
       if (name in OWN) return { path: resolve(OWN[name]) }
       if (generated(name) !== undefined) return { path: name, namespace: 'generated' }
       if (name.startsWith(UPSTREAM_PREFIX)) return { path: upstreamFile(name.slice(UPSTREAM_PREFIX.length)) }

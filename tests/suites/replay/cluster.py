@@ -103,7 +103,7 @@ class Cluster:
     def write_project(self, targets: list[str], effects: str, reuse: bool) -> None:
         for name in ("plugins", "external", "node_modules"):
             (self.home / name).mkdir()
-        (self.home / "node_modules/jobq-sdk").symlink_to(self.sdk / "js")
+        (self.home / "node_modules/jobq-sdk").symlink_to(self.sdk / "js/sdk")
         shutil.copy(HANDLERS / "child.js", self.home / "plugins")
         settings = SETTINGS
         for target in targets:
@@ -121,7 +121,7 @@ class Cluster:
         return Process("daemon", [jobq, "run"], self.home, environment)
 
     def start_worker(self, name: str) -> Process:
-        environment = {"JOBQ_URL": f"http://{self.address}", "PYTHONPATH": str(self.sdk / "python")}
+        environment = {"JOBQ_URL": f"http://{self.address}", "PYTHONPATH": str(self.sdk / "python/sdk")}
         return Process(name, [*WORKERS[name], "worker", "--dir", "external"], self.home, environment)
 
     def request(self, path: str, body: dict | None = None, key: str | None = None) -> dict:

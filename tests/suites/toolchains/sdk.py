@@ -14,13 +14,13 @@ BUILT = tempfile.TemporaryDirectory(prefix="jobq-sdk-")
 @functools.cache
 def tarball() -> Path:
     with lock_for(TOOLS / "jobq-sdk"):
-        execute("npm", "pack", "--silent", "--pack-destination", BUILT.name, cwd=REPO / "sdk/js")
+        execute("npm", "pack", "--silent", "--pack-destination", BUILT.name, cwd=REPO / "guest-sdk/js/sdk")
     return next(Path(BUILT.name).glob("*.tgz"))
 
 
 @functools.cache
 def wheel() -> Path:
-    execute(python_with(UV), "-m", "uv", "build", "--system-certs", "--wheel", "--out-dir", BUILT.name, REPO / "sdk/python")
+    execute(python_with(UV), "-m", "uv", "build", "--system-certs", "--wheel", "--out-dir", BUILT.name, REPO / "guest-sdk/python/sdk")
     return next(Path(BUILT.name).glob("*.whl"))
 
 

@@ -72,8 +72,8 @@ def driver(name: str) -> list[Path]:
     # Native addons must be built against the headers of this Node.
     env = os.environ | {"PATH": f"{node_venv / 'bin'}:{os.environ['PATH']}", "npm_config_nodedir": str(node)}
     once(name, home / "package.json", lambda: run("npm", "install", "--no-audit", "--no-fund", cwd=home, env=env))
-    if name == "jobq-node" and not (REPO / "sdk/js/node_modules").exists():
-        run("npm", "ci", "--omit=dev", "--ignore-scripts", cwd=REPO / "sdk/js", env=env)
+    if name == "jobq-node" and not (REPO / "guest-sdk/js/sdk/node_modules").exists():
+        run("npm", "ci", "--omit=dev", "--ignore-scripts", cwd=REPO / "guest-sdk/js/sdk", env=env)
     return [node / "bin/node", home / "driver.mjs"]
 
 

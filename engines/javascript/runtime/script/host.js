@@ -1,4 +1,4 @@
-// The SDK's `Host`, on the imports of wit/handler.wit. sdk/js/src/handler/host.js describes the interface.
+// The SDK's `Host`, on the imports of wit/handler.wit. guest-sdk/js/sdk/src/handler/host.js describes the interface.
 
 import { attempt, workflow } from '#native'
 import { milliseconds } from '#sdk/values/duration.js'

@@ -1,4 +1,4 @@
-// The event loop as a workflow sees it. sdk/js/src/workflow/loop.js describes the interface.
+// The event loop as a workflow sees it. guest-sdk/js/sdk/src/workflow/loop.js describes the interface.
 
 import { currentContext, runInContext } from '../core/async-context.js'
 import { afterMicrotasks, hasOwnUnfinishedWork } from '../core/event-loop.js'

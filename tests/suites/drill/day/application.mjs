@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { appendFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { Client, Worker } from '../../../../sdk/js/src/index.js'
+import { Client, Worker } from '../../../../guest-sdk/js/sdk/src/index.js'
 
 const client = new Client()
 

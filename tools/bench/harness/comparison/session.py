@@ -37,8 +37,8 @@ class Session:
         self._api = stack.enter_context(slow_api.serve()) if workload.waits else None
         origin = self._api and self._api.origin
         self._settings = vars(row) | _payload(row, origin) | {"batch": workload.batch, "connections": CONNECTIONS}
-        sdk = install.REPO / "sdk"
-        self._env = os.environ | {"JOBQ_SDK": sdk, "PYTHONPATH": f"{install.CACHE}/peers:{sdk}/python"}
+        sdk = install.REPO / "guest-sdk"
+        self._env = os.environ | {"JOBQ_SDK": sdk, "PYTHONPATH": f"{install.CACHE}/peers:{sdk}/python/sdk"}
         self._env |= access.secrets
         if row.job:
             self._settings["job"] = str(install.CACHE / "jobs" / row.job)

@@ -1,6 +1,6 @@
 import { drive } from "../common/driver.mjs";
 
-const { Client, Worker } = await import(`${process.env.JOBQ_SDK}/js/src/index.js`);
+const { Client, Worker } = await import(`${process.env.JOBQ_SDK}/js/sdk/src/index.js`);
 const client = new Client();
 
 await drive({

@@ -16,7 +16,7 @@ from jobq import AsyncClient, Client, Context, NewJob
 
 from .daemon import WAIT_TIMEOUT, Daemon, DaemonTest
 
-MANUAL = Path(__file__).parents[3] / "docs/guides/transactions.md"
+MANUAL = Path(__file__).parents[4] / "docs/guides/transactions.md"
 
 ORDERS = table("orders", column("customer"))
 READ = select(ORDERS)

@@ -14,13 +14,13 @@ from tempfile import TemporaryDirectory
 from jobq import Client
 
 HERE = Path(__file__).resolve().parent
-SDK = HERE.parent.parent / "sdk"
+SDK = HERE.parents[3] / "guest-sdk"
 
 # Seconds. Compiling an engine takes minutes on a busy machine.
 TIMEOUT = 900
 
 EXTENSIONS = {"js": "ts", "python": "py"}
-WORKERS = {"js": ["node", SDK / "js/src/command/main.js"], "python": [sys.executable, "-B", "-m", "jobq"]}
+WORKERS = {"js": ["node", SDK / "js/sdk/src/command/main.js"], "python": [sys.executable, "-B", "-m", "jobq"]}
 
 SETTINGS = """
 [server]
@@ -43,14 +43,14 @@ class Application:
 
     def __init__(self, test: unittest.TestCase, language: str, origin: str = "https://example.com") -> None:
         self.dir = Path(test.enterContext(TemporaryDirectory()))
-        self.env = os.environ | {"GREETING": "hello", "PYTHONPATH": str(SDK / "python")}
+        self.env = os.environ | {"GREETING": "hello", "PYTHONPATH": str(SDK / "python/sdk")}
         self._test = test
         self._language = language
         self._origin = origin
         for directory in ("jobs", "plugins", "node_modules"):
             (self.dir / directory).mkdir()
         (self.dir / "package.json").write_text('{"type": "module"}')
-        (self.dir / "node_modules/jobq-sdk").symlink_to(SDK / "js")
+        (self.dir / "node_modules/jobq-sdk").symlink_to(SDK / "js/sdk")
         self._files = sorted(HERE.glob(f"jobs/*.{EXTENSIONS[language]}"))
         for file in self._files:
             shutil.copy(file, self.dir / "jobs")

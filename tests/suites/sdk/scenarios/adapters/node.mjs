@@ -4,7 +4,7 @@ import { stat } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { createInterface } from 'node:readline'
 
-import { Client, StepFailed, Worker, fatal, retryAfter } from '../../js/src/index.js'
+import { Client, StepFailed, Worker, fatal, retryAfter } from '../../../../../guest-sdk/js/sdk/src/index.js'
 
 const NATIVE = {
   $instant: (text) => new Date(text),
@@ -106,7 +106,7 @@ const commands = {
   },
 
   async transaction({ url, timeout, database, payload, use_connection, end }) {
-    const Database = createRequire(new URL('../../js/', import.meta.url))('better-sqlite3')
+    const Database = createRequire(new URL('../../../../../guest-sdk/js/sdk/', import.meta.url))('better-sqlite3')
     const db = new Database(database, { timeout: 600_000 }).exec('BEGIN IMMEDIATE')
     const options = use_connection ? { connection: db } : {}
     const enqueue = async () => new Client(url, { timeout }).enqueue('work', native(payload), options)

@@ -247,7 +247,7 @@ describe('pg', () => {
   before(async () => {
     server = await startPostgres()
     daemon = await Daemon.start(server.url())
-    const docs = readFileSync(new URL('../../../docs/guides/postgres.md', import.meta.url), 'utf8')
+    const docs = readFileSync(new URL('../../../../docs/guides/postgres.md', import.meta.url), 'utf8')
     await executeAsOwner(`CREATE ROLE app LOGIN; ${/GRANT USAGE ON SCHEMA jobq TO app;[^`]*/.exec(docs)?.[0]}`)
     pool = new pg.Pool({ connectionString: server.url('app') })
     connection = await pool.connect()
