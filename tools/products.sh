@@ -37,12 +37,12 @@ describe() {
       ;;
     javascript-engine)
       sources=(
-        wit engines/{engine.wit,memory.wat} tools/wasi-rust.sh tools/componentize
-        engines/javascript/{Cargo.*,package*.json,build.sh,bundle.js,patches,runtime,src}
+        wit guest-sdk/{engine.wit,memory.wat} tools/wasi-rust.sh tools/componentize
+        guest-sdk/js/engine/{Cargo.*,package*.json,build.sh,bundle.js,patches,runtime,src}
         guest-sdk/js/sdk/src/{errors.js,handler/*.js,values,workflow} guest-sdk/js/bundler/node-modules.js
       )
       outputs=(host/sandbox/engines/javascript.wasm.br)
-      rebuild=engines/javascript/build.sh
+      rebuild=guest-sdk/js/engine/build.sh
       ;;
     dashboard)
       sources=(host/dashboard/{src,public,index.html,package.json,package-lock.json,tsconfig.json,vite.config.ts})

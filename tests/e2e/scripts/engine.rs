@@ -1,4 +1,4 @@
-//! Runs the scripts in `engines/javascript/tests/`. `.ci/full` checks that they also pass in Node.
+//! Runs the scripts in `guest-sdk/js/engine/tests/`. `.ci/full` checks that they also pass in Node.
 
 use std::fs;
 use std::path::Path;
@@ -7,7 +7,7 @@ use super::support::project;
 
 #[test]
 fn the_engine_behaves_as_node_does() {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../engines/javascript/tests");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../guest-sdk/js/engine/tests");
     let project = project("timeout = \"5m\"\n");
     let mut names = Vec::new();
     for entry in fs::read_dir(directory).unwrap() {

@@ -33,7 +33,7 @@ max_write = "8GiB"
 @pytest.fixture(scope="module")
 def suite() -> Path:
     """A directory with the package `test`, from the sources that the engine takes its headers from."""
-    source = tomllib.loads((REPO / "engines/python/sources.toml").read_text())["cpython"]
+    source = tomllib.loads((REPO / "guest-sdk/python/engine/sources.toml").read_text())["cpython"]
     directory = PACKAGES / f"cpython-{source['sha256'][:12]}"
     with lock_for(directory):
         if not directory.exists():

@@ -464,7 +464,7 @@ def test_rebuild_on_save(jobq, project, tmp_path):
         raise AssertionError("".join(lines))
 
     (tmp_path / "jobq.toml").write_text('[server]\nlisten = "off"\n')
-    template = REPO / "guest-sdk" / project.template.lang / "template"
+    template = REPO / "guest-sdk" / ("js/ts-template" if project.template.lang == "ts" else f"{project.template.lang}/template")
     logging = [file for file in template.rglob("*") if file.is_file() and b"doubling" in file.read_bytes()]
     streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
     with subprocess.Popen([jobq, "dev", project.dir], cwd=tmp_path, env=project.build_environment(), text=True, **streams) as dev:

@@ -53,7 +53,7 @@ class Application:
     def install_natively(self) -> None:
         """Installs the dependencies for CPython, with the engine's versions of those that have native code."""
         command = [python_with(UV), "-m", "uv", "pip", "install", "--system-certs", "--python", sys.executable, "--no-editable"]
-        command += ["--requirements", "pyproject.toml", "--constraints", REPO / "engines/python/packages.txt"]
+        command += ["--requirements", "pyproject.toml", "--constraints", REPO / "guest-sdk/python/engine/packages.txt"]
         execute(*command, sdk.wheel(), "--target", ".jobq/native", cwd=self.dir)
 
 

@@ -13,7 +13,7 @@ from daemon import wait
 from project import PYPI
 from tools import REPO, UV, python_with
 
-ENGINE_VERSIONS = dict(re.findall(r"^([\w-]+)==(\S+)", (REPO / "engines/python/packages.txt").read_text(), re.M))
+ENGINE_VERSIONS = dict(re.findall(r"^([\w-]+)==(\S+)", (REPO / "guest-sdk/python/engine/packages.txt").read_text(), re.M))
 
 
 def returning(expression: str) -> str:

@@ -13,7 +13,7 @@ use crate::print::output;
 /// The variable that names a file to use as the Python engine.
 const ENGINE_VARIABLE: &str = "JOBQ_PYTHON_ENGINE";
 
-/// The embedded directories that the engine is built from, and a hash of their files. `build.rs` defines both.
+/// The embedded paths that the engine is built from, and a hash of their files. `build.rs` defines both.
 const SOURCES: &str = env!("JOBQ_ENGINE_SOURCES");
 const FINGERPRINT: &str = env!("JOBQ_ENGINE_FINGERPRINT");
 
@@ -66,11 +66,11 @@ fn cached_engine() -> Result<PathBuf, Failure> {
 }
 
 fn build(cache: &Path, file: &Path) -> anyhow::Result<()> {
-    let files: Vec<_> = SOURCES.split(' ').flat_map(|dir| template::copy_all(dir, dir)).collect();
+    let files: Vec<_> = SOURCES.split(' ').flat_map(|path| template::copy_all(path, path)).collect();
     let sources = unpack("engine-builder", &files)?;
-    let mut builder = python_with(&template::tools("engines/python"))?;
+    let mut builder = python_with(&template::tools("guest-sdk/python/engine"))?;
     builder.args(["-B", "-m", "builder"]).arg(cache).arg(file);
-    builder.current_dir(sources.join("engines/python")).stdout(io::stderr());
+    builder.current_dir(sources.join("guest-sdk/python/engine")).stdout(io::stderr());
     if !builder.status().context("cannot start the build")?.success() {
         let failure = Failure::new(Code::Problems, "the build of the Python engine failed");
         return Err(failure.hint("see the message above; the next build continues with the step that failed").into());

@@ -1,4 +1,4 @@
-//! The Rust bindings generated from `engines/engine.wit`.
+//! The Rust bindings generated from `guest-sdk/engine.wit`.
 
 #![allow(missing_docs, unreachable_pub, clippy::all, reason = "generated code")]
 

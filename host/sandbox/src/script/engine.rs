@@ -24,7 +24,7 @@ pub(crate) struct ScriptEngine {
 }
 
 impl ScriptEngine {
-    /// Fails if `handler` doesn't implement `engines/engine.wit`.
+    /// Fails if `handler` doesn't implement `guest-sdk/engine.wit`.
     pub(crate) fn new(language: &'static Language, handler: Plugin, code: File) -> wasmtime::Result<Self> {
         let Entry::Handler(entry) = &handler.linked().entry else { wasmtime::bail!("it is not a handler") };
         let linked = entry.instance_pre().clone();

@@ -2,7 +2,7 @@
 //!
 //! A script runs on the engine of its [`language`], a component that is compiled once and shared by all scripts.
 //! [`load`] parses the script and runs its top-level code in [`sealed`] instances of that engine, and keeps the result
-//! as a [`snapshot`]. Each fresh instance [restores](restore) the snapshot. `engines/engine.wit` defines
+//! as a [`snapshot`]. Each fresh instance [restores](restore) the snapshot. `guest-sdk/engine.wit` defines
 //! what an engine provides.
 
 pub(crate) mod bindings;

@@ -1,6 +1,6 @@
-//! engine ENGINES_DIR IN OUT
+//! engine GUEST_SDK_DIR IN OUT
 //!
-//! Converts IN, the core module of an engine, to the component OUT, and adds ENGINES_DIR/memory.wat to it.
+//! Converts IN, the core module of an engine, to the component OUT, and adds GUEST_SDK_DIR/memory.wat to it.
 
 use std::path::{Path, PathBuf};
 
@@ -10,24 +10,24 @@ use wit_component::{ComponentEncoder, StringEncoding};
 
 fn main() -> Result<()> {
     let args: Vec<PathBuf> = std::env::args_os().skip(1).map(PathBuf::from).collect();
-    let [engines, input, output] = &args[..] else {
-        bail!("usage: engine ENGINES_DIR IN OUT");
+    let [guest_sdk, input, output] = &args[..] else {
+        bail!("usage: engine GUEST_SDK_DIR IN OUT");
     };
     let component = ComponentEncoder::default()
         .module(&std::fs::read(input)?)?
         .adapter(adapters::WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME, adapters::WASI_SNAPSHOT_PREVIEW1_REACTOR_ADAPTER)?
-        .adapter("memory", &memory_adapter(engines)?)?
+        .adapter("memory", &memory_adapter(guest_sdk)?)?
         .validate(true)
         .encode()?;
     Ok(std::fs::write(output, component)?)
 }
 
-fn memory_adapter(engines: &Path) -> Result<Vec<u8>> {
+fn memory_adapter(guest_sdk: &Path) -> Result<Vec<u8>> {
     let mut resolve = wit_parser::Resolve::default();
-    resolve.push_path(engines.join("engine.wit"))?;
+    resolve.push_path(guest_sdk.join("engine.wit"))?;
     let package = resolve.push_str("adapter.wit", "package jobq:adapter; world adapter { export jobq:engine/memory; }")?;
     let world = resolve.select_world(&[package], Some("adapter"))?;
-    let mut adapter = wat::parse_file(engines.join("memory.wat"))?;
+    let mut adapter = wat::parse_file(guest_sdk.join("memory.wat"))?;
     wit_component::embed_component_metadata(&mut adapter, &resolve, world, StringEncoding::UTF8)?;
     Ok(adapter)
 }

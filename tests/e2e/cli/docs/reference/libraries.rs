@@ -90,7 +90,8 @@ fn npm_version(project: &Path, library: &str) -> Option<String> {
 
 /// The engine decides the versions of the packages that it contains.
 fn pypi_version(project: &Path, library: &str) -> Option<String> {
-    let pins = read(&project.join("pyproject.toml")) + &read(&repository().join("engines/python/packages.txt"));
+    let pins =
+        read(&project.join("pyproject.toml")) + &read(&repository().join("guest-sdk/python/engine/packages.txt"));
     let prefix = format!("{library}==");
     pins.split(['"', ' ', '\n']).find_map(|word| word.strip_prefix(&prefix)).map(String::from)
 }

@@ -12,7 +12,7 @@ use crate::commands::plugin::project::{python_with, template, unpack};
 /// Returns the command that runs `guest-sdk/python/bundler/`, without the directories that it takes as arguments.
 pub(super) fn bundler(settings: &Settings) -> anyhow::Result<Command> {
     let mut files = template::copy_all("guest-sdk/python/bundler/", "");
-    files.extend(template::copy_all("engines/python/packages.txt", "packages.txt"));
+    files.extend(template::copy_all("guest-sdk/python/engine/packages.txt", "packages.txt"));
     let dir = unpack("python-bundler", &files)?;
 
     let mut command = python_with(&template::tools("guest-sdk/python"))?;

@@ -20,7 +20,7 @@ pub(crate) enum Language {
 }
 
 impl fmt::Display for Language {
-    /// Writes the name of its folder in `guest-sdk/`.
+    /// Writes its value for `--lang`. Except for TypeScript, that is also the name of its folder in `guest-sdk/`.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
             Self::C => "c",

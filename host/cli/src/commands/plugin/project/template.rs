@@ -80,7 +80,11 @@ pub(crate) fn languages(program: bool) -> Vec<Language> {
 }
 
 fn directory(language: Language, program: bool) -> String {
-    format!("guest-sdk/{language}/{}/", if program { "program" } else { "template" })
+    let kind = if program { "program" } else { "template" };
+    match language {
+        Language::Ts => format!("guest-sdk/js/ts-{kind}/"),
+        _ => format!("guest-sdk/{language}/{kind}/"),
+    }
 }
 
 /// Returns the files of a new project, or the one file of a new script.
@@ -195,7 +199,7 @@ mod tests {
 
     #[test]
     fn tools_from_pypi_are_pinned() {
-        for dir in ["engines/python", "guest-sdk/go", "guest-sdk/python", "guest-sdk/zig"] {
+        for dir in ["guest-sdk/python/engine", "guest-sdk/go", "guest-sdk/python", "guest-sdk/zig"] {
             let tools = tools(dir);
             assert!(!tools.is_empty() && tools.iter().all(|tool| tool.contains("==")), "{tools:?}");
         }

@@ -1,4 +1,4 @@
-"""The functions that the host calls. `engines/engine.wit` describes those that load a script."""
+"""The functions that the host calls. `guest-sdk/engine.wit` describes those that load a script."""
 
 import gc
 

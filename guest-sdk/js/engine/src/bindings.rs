@@ -1,7 +1,7 @@
 //! The bindings of the handler contract and of the engine's own interfaces. WASI's come from the `wasip2` crate.
 
 wit_bindgen::generate!({
-    path: ["../../wit", "../engine.wit"],
+    path: ["../../../wit", "../../engine.wit"],
     inline: "
         package jobq:javascript;
 

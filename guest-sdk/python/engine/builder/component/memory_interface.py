@@ -65,6 +65,6 @@ def lift_with_next_as_allocator(section: bytes) -> bytes:
 
 
 def memory_module() -> bytes:
-    text = (ENGINE.parent / "memory.wat").read_text(encoding="utf-8")
+    text = (ENGINE.parents[1] / "memory.wat").read_text(encoding="utf-8")
     text = re.sub(r"(?<=\$stack-size i32 \(i32.const )\d+", str(STACK_SIZE), text)
     return bytes(wasmtime.wat2wasm(text))

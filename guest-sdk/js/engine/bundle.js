@@ -5,7 +5,7 @@ import { METHODS, STATUS_CODES } from 'node:http'
 import { builtinModules, createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { build } from 'esbuild'
-import { NODE_MODULES } from '../../guest-sdk/js/bundler/node-modules.js'
+import { NODE_MODULES } from '../bundler/node-modules.js'
 
 const UPSTREAM = 'vendor/wasm-rquickjs/skeleton/src/builtin'
 const UPSTREAM_PREFIX = '__wasm_rquickjs_builtin/'
@@ -87,7 +87,7 @@ const modules = {
     esbuild.onResolve({ filter: /^[^.]/ }, ({ path, kind }) => {
       const name = path.replace(/^node:/, '')
       if (kind === 'entry-point') return undefined
-      if (name.startsWith('#sdk/')) return { path: resolve('../../guest-sdk/js/sdk/src', name.slice('#sdk/'.length)) }
+      if (name.startsWith('#sdk/')) return { path: resolve('../sdk/src', name.slice('#sdk/'.length)) }
       if (name in OWN) return { path: resolve(OWN[name]) }
       if (generated(name) !== undefined) return { path: name, namespace: 'generated' }
       if (name.startsWith(UPSTREAM_PREFIX)) return { path: upstreamFile(name.slice(UPSTREAM_PREFIX.length)) }

@@ -55,7 +55,7 @@ def libraries(interpreter: Path) -> bytes:
 def runtime(interpreter: Path) -> bytes:
     """Returns an archive of the runtime and the SDK."""
     files = read_tree(ENGINE / "jobq_runtime", f"{PACKAGES}/jobq_runtime")
-    files |= read_tree(ENGINE.parent.parent / "guest-sdk/python/sdk/jobq", f"{PACKAGES}/jobq")
+    files |= read_tree(ENGINE.parent / "sdk/jobq", f"{PACKAGES}/jobq")
     return pack(with_bytecode(files, Guest(interpreter / "interpreter.wasm")))
 
 

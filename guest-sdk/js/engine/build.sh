@@ -1,20 +1,20 @@
 #!/usr/bin/env bash
 # Builds the JavaScript engine, host/sandbox/engines/javascript.wasm.br. README.md describes the stages.
 #
-#   engines/javascript/build.sh           over the committed file
-#   engines/javascript/build.sh OUT       an uncompressed component in OUT, which is faster
-#   engines/javascript/build.sh --sources only unpacks and patches the crates in vendor/
+#   guest-sdk/js/engine/build.sh           over the committed file
+#   guest-sdk/js/engine/build.sh OUT       an uncompressed component in OUT, which is faster
+#   guest-sdk/js/engine/build.sh --sources only unpacks and patches the crates in vendor/
 #
 # It needs Node, and on Debian it installs clang and Rust's toolchain for WebAssembly. Whatever it builds on the way
 # lies in JOBQ_CI_CACHE, by default ~/.cache/jobq-ci.
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")"
-repo=$(cd ../.. && pwd)
+repo=$(cd ../../.. && pwd)
 source "$repo/tools/wasi-rust.sh"
 cache=${JOBQ_CI_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/jobq-ci}/engine
 cargo_home=${CARGO_HOME:-$HOME/.cargo}
-stack_size=$(sed -n 's/.*global $stack-size i32 (i32.const \([0-9]*\)).*/\1/p' ../memory.wat)
+stack_size=$(sed -n 's/.*global $stack-size i32 (i32.const \([0-9]*\)).*/\1/p' ../../memory.wat)
 
 main() {
     say "sources"
@@ -39,7 +39,7 @@ main() {
     say "component"
     local component=${1-$cache/javascript.wasm}
     cargo run --quiet --locked --manifest-path "$repo/tools/componentize/Cargo.toml" --target-dir "$cache/target" \
-        --bin engine -- "$repo/engines" "$cache/initialized.wasm" "$component"
+        --bin engine -- "$repo/guest-sdk" "$cache/initialized.wasm" "$component"
     if grep -qaE "$repo|$cargo_home|$cache" "$component"; then
         say "the engine names paths of this machine"
         exit 1

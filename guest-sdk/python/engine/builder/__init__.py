@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-# The directory `engines/python`.
+# The directory `guest-sdk/python/engine`.
 ENGINE = Path(__file__).parent.parent
 
 
