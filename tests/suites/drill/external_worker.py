@@ -12,44 +12,30 @@ import os
 import pathlib
 import random
 import signal
-import subprocess
 import sys
 import threading
 import time
 
+from support.process import Process
 from waiting import TIMEOUT, wait
 
 SLOTS = 4
 
 
-class ExternalWorker:
+class ExternalWorker(Process):
     """Starts and stops the process. It claims from the daemons on `claim_ports`, and reports to those on `ports`."""
 
     def __init__(self, home: pathlib.Path, number: int, claim_ports: list, ports: list):
-        self.home = home
-        self.log = home / f"worker-{number}.log"
-        self.command = [sys.executable, __file__, json.dumps([claim_ports, ports])]
-        self.start()
-
-    def start(self) -> None:
-        with open(self.log, "a") as log:
-            self.process = subprocess.Popen(self.command, cwd=self.home, stdout=log, stderr=log)
+        command = [sys.executable, __file__, json.dumps([claim_ports, ports])]
+        super().__init__(command, home, home / f"worker-{number}.log")
+        self.launch()
 
     def supervise(self) -> None:
         """Restarts the process if a job has crashed it."""
         status = self.process.poll()
         assert status in (None, -signal.SIGKILL), f"a worker failed; see {self.log}"
         if status is not None:
-            self.start()
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
-
-    def freeze(self, seconds: float) -> None:
-        self.process.send_signal(signal.SIGSTOP)
-        time.sleep(seconds)
-        self.process.send_signal(signal.SIGCONT)
+            self.launch()
 
 
 def try_post(port: int, path: str, body: dict, timeout: float = TIMEOUT):

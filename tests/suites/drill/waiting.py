@@ -1,15 +1,10 @@
-"""Waits for a condition."""
+"""The drills' limit on a wait. Work that takes longer counts as stuck."""
 
-import time
+import functools
 
-# The timeout of every wait, in seconds.
+from support import waiting
+
+# Seconds.
 TIMEOUT = 180
 
-
-def wait(what: str, condition):
-    limit = time.monotonic() + TIMEOUT
-    while not (result := condition()):
-        if time.monotonic() > limit:
-            raise TimeoutError(f"waited {TIMEOUT} s for {what}")
-        time.sleep(0.02)
-    return result
+wait = functools.partial(waiting.wait, timeout=TIMEOUT)

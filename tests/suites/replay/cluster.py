@@ -1,11 +1,8 @@
 """A daemon and the workers, in a project of their own."""
 
 import json
-import os
 import pathlib
 import shutil
-import socket
-import subprocess
 import sys
 import tempfile
 import time
@@ -14,6 +11,9 @@ import urllib.request
 
 from check import MAX_ATTEMPTS
 from effects import MAX_FAILURES
+from support.daemon import Daemon
+from support.ports import free_port
+from support.process import Process
 
 HANDLERS = pathlib.Path(__file__).resolve().parent / "handlers"
 
@@ -63,42 +63,38 @@ WORKERS = {
 TARGETS = list(FILES)
 
 
-class Process:
-    def __init__(self, name: str, command: list, home: pathlib.Path, environment: dict[str, str]):
-        self.name = name
-        self.command = command
-        self.home = home
-        self.environment = os.environ | environment
+class Worker(Process):
+    def __init__(self, name: str, home: pathlib.Path, environment: dict[str, str]):
+        super().__init__([*WORKERS[name], "worker", "--dir", "external"], home, home / f"{name}.log", environment)
         # From `time.monotonic`.
         self.started_at: list[float] = []
-        self.start()
 
-    def start(self) -> None:
+    def launch(self) -> None:
         self.started_at.append(time.monotonic())
-        with open(self.home / f"{self.name}.log", "a") as log:
-            self.process = subprocess.Popen(self.command, cwd=self.home, env=self.environment, stdout=log, stderr=log)
+        super().launch()
 
     def keep_running(self) -> None:
         status = self.process.poll()
-        assert status in (None, CRASH_STATUS), f"{self.name} exited by itself; see {self.home / self.name}.log"
+        assert status in (None, CRASH_STATUS), f"a worker exited by itself; see {self.log}"
         if status == CRASH_STATUS:
-            self.start()
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
+            self.launch()
 
 
 class Cluster:
     def __init__(self, options, effects: str):
         self.sdk = options.sdk.resolve()
         self.home = pathlib.Path(tempfile.mkdtemp(prefix="jobq-replay-"))
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            self.address = f"127.0.0.1:{free.getsockname()[1]}"
         self.write_project(options.targets, effects, options.reuse)
-        self.daemon = self.start_daemon(options.jobq.resolve(), options.database)
-        workers = [self.start_worker(name) for name in options.targets if name in WORKERS]
-        self.processes = [self.daemon, *workers]
+        self.daemon = Daemon(options.jobq, self.home, {"JOBQ_QUEUE__DATABASE": options.database}, free_port())
+        # This compiles the handlers, so that a restart is quick.
+        checked = self.daemon.run("check")
+        assert checked.returncode == 0, checked.stdout + checked.stderr
+
+        environment = {"JOBQ_URL": self.daemon.url, "PYTHONPATH": str(self.sdk / "python/sdk")}
+        self.workers = {name: Worker(name, self.home, environment) for name in options.targets if name in WORKERS}
+        self.processes = [self.daemon, *self.workers.values()]
+        for process in self.processes:
+            process.launch()
 
     def write_project(self, targets: list[str], effects: str, reuse: bool) -> None:
         for name in ("plugins", "external", "node_modules"):
@@ -113,16 +109,10 @@ class Cluster:
                 settings += SANDBOXED.format(type=target, effects=effects, reuse=json.dumps(reuse))
         (self.home / "jobq.toml").write_text(settings)
 
-    def start_daemon(self, jobq: pathlib.Path, database: str) -> Process:
-        environment = {"JOBQ_SERVER__LISTEN": self.address, "JOBQ_QUEUE__DATABASE": database}
-        # This compiles the handlers, so that a restart is quick.
-        check = [jobq, "check"]
-        subprocess.run(check, cwd=self.home, env=os.environ | environment, check=True, stdout=subprocess.DEVNULL)
-        return Process("daemon", [jobq, "run"], self.home, environment)
-
-    def start_worker(self, name: str) -> Process:
-        environment = {"JOBQ_URL": f"http://{self.address}", "PYTHONPATH": str(self.sdk / "python/sdk")}
-        return Process(name, [*WORKERS[name], "worker", "--dir", "external"], self.home, environment)
+    def keep_running(self) -> None:
+        self.daemon.check()
+        for worker in self.workers.values():
+            worker.keep_running()
 
     def request(self, path: str, body: dict | None = None, key: str | None = None) -> dict:
         """Repeats the request until the daemon is there to answer it."""
@@ -130,7 +120,7 @@ class Cluster:
         if key is not None:
             headers["idempotency-key"] = key
         data = None if body is None else json.dumps(body).encode()
-        request = urllib.request.Request(f"http://{self.address}/v1{path}", data, headers)
+        request = urllib.request.Request(f"{self.daemon.url}/v1{path}", data, headers)
         while True:
             try:
                 with urllib.request.urlopen(request) as response:
@@ -138,5 +128,5 @@ class Cluster:
             except urllib.error.HTTPError:
                 raise
             except OSError:
-                self.daemon.keep_running()
+                self.daemon.check()
                 time.sleep(0.02)

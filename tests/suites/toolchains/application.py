@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from daemon import wait
+from support.waiting import wait
 from project import Ecosystem
 from tools import environment, execute
 

@@ -58,8 +58,6 @@ def authority(tmp_path_factory) -> str:
 def servers(authority):
     """The URL of each server."""
     python = python_with((SERVERS / "requirements.txt").read_text().split())
+    # Leaving the block closes stdin, which stops the servers.
     with subprocess.Popen([python, "-B", SERVERS, authority], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
-        try:
-            yield json.loads(process.stdout.readline())
-        finally:
-            process.kill()
+        yield json.loads(process.stdout.readline())

@@ -3,60 +3,44 @@
 import json
 import re
 import shutil
-import signal
-import subprocess
-import time
 from datetime import datetime
 from pathlib import Path
 
-from tools import TIMEOUT, execute
+from support import daemon
+from support.waiting import wait
+from tools import execute
 
 
-class Daemon:
-    def __init__(self, jobq: str, dir: Path, settings: str, env: dict):
-        self.jobq = jobq
-        self.dir = dir
-        self.env = env
-        (dir / "plugins").mkdir()
-        (dir / "jobq.toml").write_text(settings)
-
-    def __enter__(self):
-        with open(self.dir / "daemon.log", "w") as log:
-            self.process = subprocess.Popen([self.jobq, "run"], cwd=self.dir, env=self.env, stdout=log, stderr=log)
-        try:
-            self.wait_for_log("jobq is running")
-        except BaseException:
-            self.process.kill()
-            raise
-        return self
-
-    def __exit__(self, *_):
-        self.process.terminate()
-        self.process.wait(TIMEOUT)
+class Daemon(daemon.Daemon):
+    def __init__(self, jobq: str, directory: Path, settings: str, environment: dict):
+        super().__init__(jobq, directory, environment)
+        (directory / "plugins").mkdir()
+        (directory / "jobq.toml").write_text(settings)
 
     def wait_for_log(self, text: str, times: int = 1) -> None:
-        def is_logged():
-            log = re.sub(r"\x1b\[[0-9;]*m", "", (self.dir / "daemon.log").read_text())
-            assert self.process.poll() is None and not re.search("plugin `.*` does not", log), log
-            return log.count(text) >= times
+        self.wait_until(f"logging {text!r}", lambda: self.output().count(text) >= times)
 
-        wait(f"{text!r} in the daemon's log", is_logged)
+    def output(self) -> str:
+        """Returns the log without colours. Fails if a plugin hasn't loaded."""
+        log = re.sub(r"\x1b\[[0-9;]*m", "", super().output())
+        assert not re.search("plugin `.*` does not", log), log
+        return log
 
     def deploy(self, wasm: Path) -> None:
         """Moves a copy of the file into plugins/, and waits until it serves."""
-        Path(shutil.copy(wasm, self.dir / "partial")).rename(self.dir / "plugins" / wasm.name)
+        Path(shutil.copy(wasm, self.directory / "partial")).rename(self.directory / "plugins" / wasm.name)
         self.wait_for_log(f"plugin `{wasm.name}` serves")
 
     def configure(self, text: str) -> None:
         """Appends to jobq.toml, and waits until the daemon has reloaded it."""
-        with open(self.dir / "jobq.toml", "a") as settings:
+        with open(self.directory / "jobq.toml", "a") as settings:
             settings.write(text)
-        reloads = (self.dir / "daemon.log").read_text().count("settings reloaded")
-        self.process.send_signal(signal.SIGHUP)
+        reloads = self.output().count("settings reloaded")
+        self.reload()
         self.wait_for_log("settings reloaded", times=reloads + 1)
 
     def command(self, *args: str, stdin: str = "") -> str:
-        return execute(self.jobq, *args, cwd=self.dir, stdin=stdin).stdout
+        return execute(self.jobq, *args, cwd=self.directory, stdin=stdin).stdout
 
     def rows(self, *args: str) -> list[dict]:
         return [json.loads(line) for line in self.command(*args, "-o", "ndjson").splitlines()]
@@ -82,15 +66,6 @@ class Daemon:
             return job if job[field] else None
 
         return wait(f"`{field}` of job {id}", job_with_field)
-
-
-def wait(what: str, condition):
-    """Polls until `condition` returns a true value, and returns that value."""
-    deadline = time.monotonic() + TIMEOUT
-    while not (value := condition()):
-        assert time.monotonic() < deadline, f"waited {TIMEOUT} s for {what}"
-        time.sleep(0.02)
-    return value
 
 
 def output(job: dict) -> str:

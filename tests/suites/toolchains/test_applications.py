@@ -10,7 +10,7 @@ import pytest
 
 import sdk
 from application import EXTERNAL, Application, enqueue, wait_for_log, wait_for_result
-from daemon import wait
+from support.waiting import wait
 from project import NPM
 from tools import HERE, REPO, TIMEOUT
 

@@ -13,7 +13,8 @@ from datetime import datetime
 
 import pytest
 
-from daemon import delay, output, wait
+from daemon import delay, output
+from support.waiting import wait
 from project import TEMPLATES, Project
 from tools import HERE, REPO, execute
 
@@ -311,7 +312,7 @@ class Shop:
     def __init__(self, daemon, origin: str):
         self.daemon = daemon
         self.origin = origin
-        self.settings = daemon.dir / "jobq.toml"
+        self.settings = daemon.directory / "jobq.toml"
 
     def redeploy(self, version: str):
         self.settings.write_text(SETTINGS)

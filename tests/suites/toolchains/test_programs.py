@@ -42,8 +42,8 @@ def daemon(request, new_daemon, tmp_path_factory):
         settings += f'[jobs.{job_type}]\nplugin = "{wasm.name}"\n{shared}\n{extra}\n'
 
     daemon = new_daemon(settings)
-    (daemon.dir / "work").mkdir()
-    shutil.copy(wasm, daemon.dir / "plugins")
+    (daemon.directory / "work").mkdir()
+    shutil.copy(wasm, daemon.directory / "plugins")
     with daemon:
         daemon.wait_for_log(f"plugin `{wasm.name}` serves")
         yield daemon
@@ -64,7 +64,7 @@ def run(daemon):
 @pytest.fixture
 def work(daemon):
     """The directory that WRITABLE grants."""
-    return daemon.dir / "work"
+    return daemon.directory / "work"
 
 
 def assert_fails(job: dict, status: str, *texts: str):

@@ -9,7 +9,7 @@ import pytest
 
 import sdk
 from application import EXTERNAL, Application, enqueue, wait_for_log, wait_for_result
-from daemon import wait
+from support.waiting import wait
 from project import PYPI
 from tools import REPO, UV, python_with
 

@@ -87,7 +87,7 @@ def test_every_handler_runs_and_stays_loaded(shop):
 
     workbook = zipfile.ZipFile(io.BytesIO(base64.b64decode(shop.result("export_orders", {}))))
     assert b"<v>1250</v>" in workbook.read("xl/worksheets/sheet1.xml")
-    assert "max_loaded" not in (shop.daemon.dir / "daemon.log").read_text()
+    assert "max_loaded" not in shop.daemon.output()
 
 
 def test_the_build_says_what_attempts_repeat(shop):

@@ -10,6 +10,8 @@ import sys
 import tempfile
 from pathlib import Path
 
+from support.waiting import TIMEOUT
+
 HERE = Path(__file__).resolve().parent
 REPO = HERE.parents[2]
 
@@ -20,9 +22,6 @@ PACKAGES = CACHE / "programs"
 
 # The requirements that install the bundler's version of uv.
 UV = [line for line in (REPO / "guest-sdk/python/tools.txt").read_text().split() if line.startswith("uv==")]
-
-# Seconds for one command or wait. Compiling an engine takes minutes on a busy machine.
-TIMEOUT = 900
 
 # For each registry, a command that downloads version $2 of package $1 and unpacks it into the directory `package`.
 DOWNLOAD = {

@@ -12,7 +12,6 @@ import argparse
 import contextlib
 import hashlib
 import json
-import socket
 import statistics
 import tempfile
 import time
@@ -21,13 +20,14 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness.install import JOBQ
-from harness.processes import Failure, background, cpu_seconds, log, run, wait_until_ready
+from harness.processes import Failure, cpu_seconds, log, run
+from harness.services import daemon
+from support.ports import free_port
 
 TOKEN = "benchmark"
 SETTINGS = """
 queue = {{ database = "{database}", table = "{table}" }}
 worker.concurrency = 16
-server.listen = "{address}"
 server.tokens.bench = {{ sha256 = "{sha256}", roles = ["deploy", "enqueue", "read"] }}
 jobs."*" = {{ max_types = 1_000_000, max_schedules = 1_000_000 }}
 """
@@ -56,10 +56,9 @@ def name_of(number: int) -> str:
 class Queue:
     def __init__(self, stack: contextlib.ExitStack, table: str, database: str):
         self.home = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="jobq-bench-")))
-        with socket.create_server(("127.0.0.1", 0)) as unused:
-            self.address = f"127.0.0.1:{unused.getsockname()[1]}"
+        self.port = free_port()
         sha256 = hashlib.sha256(TOKEN.encode()).hexdigest()
-        settings = SETTINGS.format(database=database, table=table, address=self.address, sha256=sha256)
+        settings = SETTINGS.format(database=database, table=table, sha256=sha256)
         (self.home / "jobq.toml").write_text(settings)
         (self.home / "plugins").mkdir()
         self.running = stack.enter_context(contextlib.ExitStack())
@@ -67,13 +66,12 @@ class Queue:
         self.deploy(BUSY, 0)
 
     def start(self) -> None:
-        self.daemon = self.running.enter_context(background(JOBQ, "run", cwd=self.home))
-        wait_until_ready(self.daemon, JOBQ, "health", cwd=self.home)
+        self.daemon = self.running.enter_context(daemon.running(self.home, self.port))
 
     def send(self, method: str, path: str, body=None) -> bytes:
         headers = {"Content-Type": "application/json", "Authorization": f"Bearer {TOKEN}"}
         data = None if body is None else json.dumps(body).encode()
-        request = urllib.request.Request(f"http://{self.address}{path}", data, headers, method=method)
+        request = urllib.request.Request(self.daemon.url + path, data, headers, method=method)
         with urllib.request.urlopen(request) as response:
             return response.read()
 
@@ -132,10 +130,10 @@ class Queue:
 
     def describe_idle(self) -> str:
         time.sleep(SETTLE_SECONDS)
-        before = cpu_seconds(self.daemon.pid)
+        before = cpu_seconds(self.daemon.process.pid)
         time.sleep(SETTLE_SECONDS)
-        percent = (cpu_seconds(self.daemon.pid) - before) / SETTLE_SECONDS * 100
-        status = Path(f"/proc/{self.daemon.pid}/status").read_text()
+        percent = (cpu_seconds(self.daemon.process.pid) - before) / SETTLE_SECONDS * 100
+        status = Path(f"/proc/{self.daemon.process.pid}/status").read_text()
         kibibytes = int(status.partition("VmRSS:")[2].split()[0])
         return f"{kibibytes * 1024 / 1e6:.0f} MB resident, {percent:.1f} % of a core"
 

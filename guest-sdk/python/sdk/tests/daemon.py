@@ -3,18 +3,20 @@
 import hashlib
 import logging
 import os
-import socket
 import subprocess
 import sys
 import tempfile
 import threading
-import time
 import unittest
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 from jobq import Client, Job, JobFailed, Worker
+
+from .support.daemon import Daemon as BaseDaemon
+from .support.ports import free_port
+from .support.waiting import wait
 
 # How long anything may take on a slow machine. Nothing that works comes near it.
 WAIT_TIMEOUT = 600.0
@@ -23,9 +25,6 @@ WAIT_TIMEOUT = 600.0
 OPERATOR_TOKEN = "the-token-of-the-operator"
 
 SETTINGS = """
-[server]
-listen = "127.0.0.1:{port}"
-
 [queue]
 database = "{database}"
 durability = "normal"
@@ -67,56 +66,31 @@ roles = ["operate"]
 """
 
 
-class Daemon:
+class Daemon(BaseDaemon):
     """Listens at the same address after each start. With a `token`, it accepts deployments of `acme.*`."""
 
     def __init__(self, database: str = "jobq.db", lease: str = "3s", token: str | None = None) -> None:
         self._dir = tempfile.TemporaryDirectory(prefix="jobq-client-")
-        self.path = Path(self._dir.name)
-        self._reservation = reserve_port()
-        self.port: int = self._reservation.getsockname()[1]
-        self.url = f"http://127.0.0.1:{self.port}"
-        (self.path / "plugins").mkdir()
-        settings = SETTINGS.format(port=self.port, database=database, lease=lease)
+        super().__init__(os.environ["JOBQ"], Path(self._dir.name), {"JOBQ_SECRET_KEY": "5e" * 32}, free_port())
+        (self.directory / "plugins").mkdir()
+        settings = SETTINGS.format(database=database, lease=lease)
         if token:
             sha256 = hashlib.sha256(token.encode()).hexdigest()
             operator_sha256 = hashlib.sha256(OPERATOR_TOKEN.encode()).hexdigest()
             settings += DEPLOYMENT_SETTINGS.format(sha256=sha256, operator_sha256=operator_sha256)
-        (self.path / "jobq.toml").write_text(settings)
+        (self.directory / "jobq.toml").write_text(settings)
         self.client = Client(self.url, token=token, timeout=WAIT_TIMEOUT)
         self.start()
 
-    def start(self) -> None:
-        jobq = Path(os.environ["JOBQ"]).resolve()
-        env = {**os.environ, "JOBQ_SECRET_KEY": "5e" * 32}
-        log = self.path / "daemon.log"
-        with open(log, "a") as file:
-            begin = file.tell()
-            self.process = subprocess.Popen([jobq, "run"], cwd=self.path, env=env, stdout=file, stderr=file)
-
-        def is_ready() -> bool:
-            text = log.read_text()[begin:]
-            if self.process.poll() is not None:
-                raise AssertionError(f"the daemon has ended:\n{text}")
-            return "jobq is running" in text
-
-        wait_until("the daemon is ready", is_ready)
-
     def declare(self, *types: str) -> None:
         """Adds external job types, and restarts the daemon."""
-        with open(self.path / "jobq.toml", "a") as settings:
+        with open(self.directory / "jobq.toml", "a") as settings:
             settings.writelines(f'[jobs.{type}]\nhandler = "external"\n' for type in types)
         self.kill()
         self.start()
 
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
-
     def close(self) -> None:
-        self.process.terminate()
-        self.process.wait()
-        self._reservation.close()
+        self.stop()
         self._dir.cleanup()
 
 
@@ -199,17 +173,5 @@ class Program:
         self.process.communicate()
 
 
-def reserve_port() -> socket.socket:
-    """Binds a port without listening. Connections are refused until a server with `SO_REUSEADDR` listens on it."""
-    reservation = socket.socket()
-    reservation.bind(("127.0.0.1", 0))
-    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    return reservation
-
-
 def wait_until(what: str, holds: Callable[[], bool]) -> None:
-    give_up = time.monotonic() + WAIT_TIMEOUT
-    while not holds():
-        if time.monotonic() > give_up:
-            raise AssertionError(f"waited {WAIT_TIMEOUT} s until {what}")
-        time.sleep(0.01)
+    wait(what, holds, WAIT_TIMEOUT)

@@ -7,7 +7,8 @@ from typing import Any
 from jobq import AsyncClient, ConnectionFailed
 from jobq.client.http.background import background
 
-from .daemon import WAIT_TIMEOUT, DaemonTest, reserve_port
+from .daemon import WAIT_TIMEOUT, DaemonTest
+from .support.ports import reserve_port
 
 
 @contextmanager

@@ -17,7 +17,8 @@ from jobq import (
     WrongState,
 )
 
-from .daemon import WAIT_TIMEOUT, DaemonTest, reserve_port
+from .daemon import WAIT_TIMEOUT, DaemonTest
+from .support.ports import reserve_port
 
 
 class ClientTest(DaemonTest):

@@ -24,7 +24,8 @@ from jobq import (
     Usage,
 )
 
-from .daemon import WAIT_TIMEOUT, Daemon, reserve_port
+from .daemon import WAIT_TIMEOUT, Daemon
+from .support.ports import reserve_port
 from .proxy import proxy
 
 TOKEN = "the-token-of-acme"
@@ -208,7 +209,7 @@ class DeploymentTest(unittest.TestCase):
         # The daemon ends a page with the day that takes it to 10,000 entries.
         types = [f"acme.used.{number:05}" for number in range(10_000)]
         rows = [(days[1], type) for type in types] + [(day, "acme.used.last") for day in days] + [(days[2], "acme.x")]
-        with closing(sqlite3.connect(self.daemon.path / "jobq.db", timeout=WAIT_TIMEOUT)) as db, db:
+        with closing(sqlite3.connect(self.daemon.directory / "jobq.db", timeout=WAIT_TIMEOUT)) as db, db:
             insert = "INSERT INTO jobs__usage VALUES (strftime('%s', ?) * 1000, ?, 2, 1500, 7)"
             db.executemany(insert, [(str(day), type) for day, type in rows])
 

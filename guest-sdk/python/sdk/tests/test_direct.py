@@ -19,7 +19,8 @@ from unittest.mock import patch
 
 from jobq import Client, ConnectionFailed
 
-from .daemon import WAIT_TIMEOUT, reserve_port
+from .daemon import WAIT_TIMEOUT
+from .support.ports import reserve_port
 from .test_batching import simultaneously
 
 # Responds to a request on the socket, and returns whether to keep the connection open.

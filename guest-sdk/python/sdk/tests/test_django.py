@@ -27,7 +27,7 @@ class DjangoTasksTest(DaemonTest):
     def configure(self, **options: str) -> JobqBackend:
         backend = settings.TASKS["default"] | {"OPTIONS": {"URL": self.daemon.url, "TIMEOUT": WAIT_TIMEOUT, **options}}
         self.enterContext(override_settings(TASKS={"default": backend}))
-        connection.settings_dict["NAME"] = self.daemon.path / "jobq.db"
+        connection.settings_dict["NAME"] = self.daemon.directory / "jobq.db"
         self.addCleanup(connection.close)
         configured = task_backends["default"]
         assert isinstance(configured, JobqBackend)

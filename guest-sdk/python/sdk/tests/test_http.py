@@ -10,7 +10,8 @@ from typing import Any
 
 from jobq import Context, HttpError, Job, Response
 
-from .daemon import WAIT_TIMEOUT, DaemonTest, reserve_port, wait_until
+from .daemon import WAIT_TIMEOUT, DaemonTest, wait_until
+from .support.ports import reserve_port
 
 ZIPPED = gzip.compress("ä".encode() * 1000)
 

@@ -55,7 +55,7 @@ class SqliteTest(DaemonTest):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        cls.database = str(cls.daemon.path / "jobq.db")
+        cls.database = str(cls.daemon.directory / "jobq.db")
 
     def autocommit(self) -> Any:
         return self.enterContext(closing(sqlite3.connect(self.database, WAIT_TIMEOUT, isolation_level=None)))
@@ -255,7 +255,7 @@ class SqliteTest(DaemonTest):
             def cursor(self, factory: Any = Cursor) -> Any:
                 return super().cursor(factory)
 
-        with closing(Connection(self.daemon.path / "interrupted.db", isolation_level=None)) as db:
+        with closing(Connection(self.daemon.directory / "interrupted.db", isolation_level=None)) as db:
             db.executescript("CREATE TABLE jobs (id DEFAULT 'id', type, payload)")
             # Before and after each of the five statements.
             for moment in range(10):

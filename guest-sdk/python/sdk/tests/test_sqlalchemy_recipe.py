@@ -29,13 +29,13 @@ def run_recipe(daemon: Daemon, is_async: bool) -> Any:
     listeners, blocking, asynchronous = re.findall(r"```python\n(.*?)```", section, re.DOTALL)
     code = listeners + (asynchronous if is_async else blocking)
     names: dict[str, Any] = {}
-    exec(code.replace("app.db", str(daemon.path / "jobq.db")), names)
+    exec(code.replace("app.db", str(daemon.directory / "jobq.db")), names)
     return names["engine"]
 
 
 class BlockingRecipe(DaemonTest):
     def setUp(self) -> None:
-        self.other = sqlite3.connect(self.daemon.path / "jobq.db", timeout=WAIT_TIMEOUT, isolation_level=None)
+        self.other = sqlite3.connect(self.daemon.directory / "jobq.db", timeout=WAIT_TIMEOUT, isolation_level=None)
         self.addCleanup(self.other.close)
         self.other.execute("CREATE TABLE IF NOT EXISTS orders (customer TEXT)")
         self.other.execute("INSERT INTO orders VALUES ('Ben'), ('Cy')")

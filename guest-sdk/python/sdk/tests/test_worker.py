@@ -286,9 +286,9 @@ class WorkerTest(DaemonTest):
         with self.assertLogs("jobq", "ERROR") as logs:
             self.run_worker(worker)
             self.assertEqual(self.ended(self.client.enqueue("work").id).result, "served")
-            with open(self.daemon.path / "jobq.toml", "a") as settings:
+            with open(self.daemon.directory / "jobq.toml", "a") as settings:
                 settings.write('[jobs.later]\nhandler = "external"\n')
-            self.daemon.process.send_signal(signal.SIGHUP)
+            self.daemon.reload()
             self.assertEqual(self.ended(self.client.enqueue("later", force=True).id).result, "served later")
         self.assertEqual(["later" in line for line in logs.output], [True])
 

@@ -15,7 +15,7 @@ import time
 import uuid
 
 import jobq
-from services import Service
+from support.process import Process
 from waiting import wait
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -31,13 +31,13 @@ class Application:
             (self.directory / name).touch()
         self.url = url
         self.client = jobq.Client(url)
-        self.python = Service(home / "python.log")
-        self.node = Service(home / "node.log")
+        environment = {"JOBQ_URL": url, "PYTHONPATH": os.pathsep.join(sys.path)}
+        self.python = Process([sys.executable, "-B", __file__], self.directory, home / "python.log", environment)
+        self.node = Process(["node", HERE / "application.mjs"], self.directory, home / "node.log", environment)
 
     def start(self) -> None:
-        environment = os.environ | {"JOBQ_URL": self.url, "PYTHONPATH": os.pathsep.join(sys.path)}
-        self.python.spawn(sys.executable, "-B", __file__, cwd=self.directory, env=environment)
-        self.node.spawn("node", HERE / "application.mjs", cwd=self.directory, env=environment)
+        self.python.launch()
+        self.node.launch()
         self.await_progress()
 
     def kill(self) -> None:

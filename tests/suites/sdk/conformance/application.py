@@ -1,31 +1,25 @@
 """The handlers of one language in a directory of their own, with a daemon and a worker."""
 
 import os
-import re
 import shutil
 import subprocess
 import sys
-import time
 import unittest
-from collections.abc import Callable
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from jobq import Client
+from support.daemon import Daemon
+from support.ports import free_port
+from support.waiting import TIMEOUT
 
 HERE = Path(__file__).resolve().parent
 SDK = HERE.parents[3] / "guest-sdk"
-
-# Seconds. Compiling an engine takes minutes on a busy machine.
-TIMEOUT = 900
 
 EXTENSIONS = {"js": "ts", "python": "py"}
 WORKERS = {"js": ["node", SDK / "js/sdk/src/command/main.js"], "python": [sys.executable, "-B", "-m", "jobq"]}
 
 SETTINGS = """
-[server]
-listen = "127.0.0.1:0"
-
 [defaults]
 timeout = "10m"
 max_attempts = 2
@@ -60,14 +54,13 @@ class Application:
         for file in self._files:
             shutil.copy(file, self.dir / "plugins")
         self._configure(place)
-        log = self.dir / "daemon.log"
-        with log.open("w") as output:
-            self._start([os.environ["JOBQ"], "run"], stderr=output)
-        url = wait_for("the daemon", lambda: re.search(r"dashboard at (\S+)", log.read_text()))[1]
-        self.env["JOBQ_URL"] = url
+        daemon = Daemon(os.environ["JOBQ"], self.dir, self.env, free_port())
+        self._test.addCleanup(daemon.kill)
+        daemon.start()
+        self.env = daemon.environment | {"JOBQ_URL": daemon.url}
         if place == "worker":
             self._start_worker()
-        return Client(url, timeout=TIMEOUT)
+        return Client(daemon.url, timeout=TIMEOUT)
 
     def move_to(self, place: str) -> None:
         """Changes one line of each job type, while the daemon runs, and starts or stops the worker."""
@@ -85,17 +78,7 @@ class Application:
         (self.dir / "jobq.toml").write_text(SETTINGS.format(origin=self._origin) + tables)
 
     def _start_worker(self) -> None:
-        self._worker = self._start([*WORKERS[self._language], "worker", "--dev"], stdin=subprocess.PIPE)
-
-    def _start(self, command: list, **streams) -> subprocess.Popen:
-        process = self._test.enterContext(subprocess.Popen(command, cwd=self.dir, env=self.env, **streams))
-        self._test.addCleanup(process.kill)
-        return process
-
-
-def wait_for(what: str, find: Callable):
-    deadline = time.monotonic() + TIMEOUT
-    while not (found := find()):
-        assert time.monotonic() < deadline, f"timed out waiting for {what}"
-        time.sleep(0.02)
-    return found
+        command = [*WORKERS[self._language], "worker", "--dev"]
+        self._worker = subprocess.Popen(command, cwd=self.dir, env=self.env, stdin=subprocess.PIPE)
+        self._test.enterContext(self._worker)
+        self._test.addCleanup(self._worker.kill)

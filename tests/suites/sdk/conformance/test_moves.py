@@ -2,7 +2,8 @@
 
 import unittest
 
-from application import TIMEOUT, Application, wait_for
+from application import Application
+from support.waiting import TIMEOUT, wait
 
 
 class Moves(unittest.TestCase):
@@ -29,7 +30,7 @@ class Moves(unittest.TestCase):
             steps = client.request("GET", f"/v1/jobs/{id}/steps")["steps"]
             return job.status == "pending" and any(step["name"] == "go" for step in steps)
 
-        wait_for("the signal to be awaited", waits_for_go)
+        wait("the signal to be awaited", waits_for_go)
         app.move_to(end)
         client.send_signal(id, "go", "went")
         expected = [start, 2**60 + 1, True, f"declined in the {start}", "second attempt", "nap", "went", end]

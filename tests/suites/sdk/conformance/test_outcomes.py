@@ -11,7 +11,8 @@ from datetime import UTC, datetime, timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import jobq
-from application import HERE, TIMEOUT, Application, wait_for
+from application import HERE, Application
+from support.waiting import TIMEOUT, wait
 
 CASES = tomllib.loads((HERE / "cases.toml").read_text())
 
@@ -72,7 +73,7 @@ class JavaScript(unittest.TestCase):
         for id, case in zip(ids, self.cases.values()):
             for name, value in case.get("signals", {}).items():
                 client.send_signal(id, name, value)
-        endings = [wait_for(name, lambda: ending_of(client.get(id))) for name, id in zip(self.cases, ids)]
+        endings = [wait(name, lambda: ending_of(client.get(id))) for name, id in zip(self.cases, ids)]
 
         reporting = ids[list(self.cases).index("context")]
         self.assertEqual([line["message"] for line in client.request("GET", f"/v1/jobs/{reporting}/logs")["lines"]], ["a line"])

@@ -70,7 +70,7 @@ class Scenario(unittest.TestCase):
         return self.daemon.client.enqueue("work", {"script": script}, **options).id
 
     def query(self, sql: str, *parameters: object) -> list[sqlite3.Row]:
-        with closing(sqlite3.connect(self.daemon.path / "jobq.db", timeout=600)) as db:
+        with closing(sqlite3.connect(self.daemon.directory / "jobq.db", timeout=600)) as db:
             db.row_factory = sqlite3.Row
             return db.execute(sql, parameters).fetchall()
 

@@ -41,7 +41,7 @@ class Encoding(Scenario):
                 self.assertEqual(json.loads(start("get", url=url, id=job["id"])()), json.loads(STORED))
 
     def test_a_transaction_stores_the_same_json(self) -> None:
-        arguments = {"url": self.proxy.url, "timeout": "10m", "database": str(self.daemon.path / "jobq.db")}
+        arguments = {"url": self.proxy.url, "timeout": "10m", "database": str(self.daemon.directory / "jobq.db")}
         for adapter in (self.adapter, self.new_adapter("node")):
             adapter.start("transaction", payload=json.dumps(NATIVE), use_connection=True, end="COMMIT", **arguments)()
         self.assertEqual([payload for (payload,) in self.query("SELECT payload FROM jobs")], [STORED] * 2)

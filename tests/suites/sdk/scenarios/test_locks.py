@@ -23,7 +23,7 @@ class PythonLocks(Scenario):
     def locked(self) -> Iterator[None]:
         """Holds the write lock, and makes the daemon give up on it as early as it can."""
         self.proxy.always(".*", faults.shorten_lock_timeout)
-        with closing(sqlite3.connect(self.daemon.path / "jobq.db", timeout=WAIT_TIMEOUT)) as db:
+        with closing(sqlite3.connect(self.daemon.directory / "jobq.db", timeout=WAIT_TIMEOUT)) as db:
             db.execute("BEGIN IMMEDIATE")
             yield
             self.proxy.always(".*", faults.relay)

@@ -1,7 +1,6 @@
 """The CPU time of the handlers in tools/bench/jobs: in fresh and reused instances, in jobq's worker, and on another queue."""
 
 import re
-import socket
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
@@ -14,6 +13,7 @@ from harness.comparison.session import Session
 from harness.plan import Plan
 from harness.processes import Failure, log, time_limit
 from harness.services import postgres, slow_api
+from support.ports import free_port
 from harness.services.daemon import Access
 
 ROUNDS = 5
@@ -104,8 +104,7 @@ def _measure_job(job: Job, plan: Plan, access: Access, effects) -> dict[str, lis
 @contextmanager
 def _database(plan: Plan) -> Iterator[tuple]:
     """Yields a connection to the application's database, and the URL and address at which it asks for a password."""
-    with socket.create_server(("127.0.0.1", 0)) as unused:
-        port = unused.getsockname()[1]
+    port = free_port()
     with postgres.serve(plan, listen_addresses="127.0.0.1", port=port) as server, server.connect() as connection:
         connection.execute("ALTER ROLE bench PASSWORD 'correct-horse'")
         connection.execute("CREATE TABLE events (id serial PRIMARY KEY, n integer)")

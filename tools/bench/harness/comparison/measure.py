@@ -95,11 +95,11 @@ def _warm_up(session: Session) -> float:
 
 
 def _timed(session: Session, work: Callable[[int], float], jobs: int) -> dict:
-    daemon_cpu = cpu_seconds(session.daemon.pid) if session.daemon else None
+    daemon_cpu = cpu_seconds(session.daemon.process.pid) if session.daemon else None
     harness_cpu = time.process_time()
     seconds = work(jobs)
     # The harness only polls and serves the slow API, so a high share would mean that it distorts the run.
     run = {"jobs": jobs, "jobs_per_s": jobs / seconds, "harness_cores": (time.process_time() - harness_cpu) / seconds}
     if session.daemon:
-        run["daemon_cpu_ms_per_job"] = (cpu_seconds(session.daemon.pid) - daemon_cpu) * 1000 / jobs
+        run["daemon_cpu_ms_per_job"] = (cpu_seconds(session.daemon.process.pid) - daemon_cpu) * 1000 / jobs
     return run

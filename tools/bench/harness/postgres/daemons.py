@@ -87,7 +87,7 @@ def _cluster(plan: Plan, server: postgres.Postgres, count: int):
     """Yields a connection to a new queue, and the process ids of its daemons."""
     with plan.scratch() as directory, server.database() as database, contextlib.ExitStack() as stack:
         daemons = [daemon.serve(directory / str(n), "sleep", database.url, SLOTS) for n in range(count)]
-        pids = [stack.enter_context(each).pid for each in daemons]
+        pids = [stack.enter_context(each).process.pid for each in daemons]
         sql = stack.enter_context(_observer(database))
         sql.execute("CREATE EXTENSION pg_stat_statements")
         yield sql, pids

@@ -4,19 +4,16 @@ import contextlib
 import json
 import os
 import shutil
-import socket
+import tempfile
 import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
 from harness import install
-from harness.processes import Failure, background, wait_until_ready
-
-
-class Daemon(NamedTuple):
-    pid: int
-    url: str
+from harness.processes import Failure
+from support.daemon import Daemon
+from support.ports import free_port
 
 
 class Access(NamedTuple):
@@ -35,11 +32,8 @@ def serve(
     directory: Path, handler: str, database="jobq.db", concurrency=None, access=NO_ACCESS, reuse=False
 ) -> Iterator[Daemon]:
     """Runs a daemon with default settings. `handler` is "external" or a name that `install.handler` accepts."""
-    with socket.create_server(("127.0.0.1", 0)) as unused:
-        address = f"127.0.0.1:{unused.getsockname()[1]}"
     settings = {
         "queue.database": database,
-        "server.listen": address,
         "plugins.cache_dir": str(install.CACHE / "compiled"),
         "worker.concurrency": concurrency,
         "jobs.bench.concurrency": concurrency,
@@ -57,9 +51,17 @@ def serve(
     lines = [f"{key} = {json.dumps(value)}\n" for key, value in settings.items() if value]
     (directory / "jobq.toml").write_text("".join(lines))
 
-    with background(install.JOBQ, "run", cwd=directory, env=os.environ | access.secrets) as process:
-        wait_until_ready(process, install.JOBQ, "health", cwd=directory)
-        yield Daemon(process.pid, f"http://{address}")
+    with running(directory, free_port(), access.secrets) as daemon:
+        yield daemon
+
+
+@contextlib.contextmanager
+def running(directory: Path, port: int, environment: dict[str, str] | None = None) -> Iterator[Daemon]:
+    """Runs the daemon of `directory` until the block ends. Its log stays off the disk that is measured."""
+    with tempfile.NamedTemporaryFile() as log:
+        with Daemon(install.JOBQ, directory, environment, port, Path(log.name)) as daemon:
+            daemon.wait_until_healthy()
+            yield daemon
 
 
 def isolate_environment() -> None:

@@ -2,9 +2,6 @@
 
 import contextlib
 import dataclasses
-import os
-import shutil
-import signal
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,9 +10,8 @@ from urllib.parse import quote
 import psycopg
 
 from harness.plan import Plan
-from harness.processes import Failure, background, run, wait_until_ready
-
-AUTHENTICATION = ["--auth-local=trust", "--auth-host=scram-sha-256"]
+from harness.processes import run
+from support import postgres
 
 
 @dataclasses.dataclass(frozen=True)
@@ -49,26 +45,13 @@ class Postgres:
 
 @contextlib.contextmanager
 def serve(plan: Plan, **settings) -> Iterator[Postgres]:
-    # PostgreSQL refuses to run as root, and the path of a Unix socket must be short.
-    user = {"user": "postgres", "group": "postgres"} if os.geteuid() == 0 else {}
-    with plan.scratch() as data, tempfile.TemporaryDirectory(dir="/tmp") as sockets:
-        if user:
-            shutil.chown(data, **user)
-            shutil.chown(sockets, **user)
-        run(_program("initdb"), data, "--username=bench", *AUTHENTICATION, "--encoding=UTF8", cwd=data, **user)
+    # The path of a Unix socket must be short.
+    with plan.scratch() as directory, tempfile.TemporaryDirectory(dir="/tmp") as sockets:
+        postgres.hand_over(Path(sockets))
         settings = {"listen_addresses": "", "port": 5432, "unix_socket_directories": sockets} | settings
-        options = [f"--{name}={value}" for name, value in settings.items()]
-        with background(_program("postgres"), "-D", data, *options, stop=signal.SIGINT, cwd=data, **user) as server:
-            wait_until_ready(server, _program("pg_isready"), "--host", sockets, f"--port={settings['port']}")
-            yield Postgres(server.pid, sockets, settings["port"])
+        with postgres.Postgres(directory, "bench", ["--auth-host=scram-sha-256"], **settings) as server:
+            yield Postgres(server.process.pid, sockets, server.port)
 
 
 def version() -> str:
-    return "PostgreSQL " + run(_program("postgres"), "--version").split()[2]
-
-
-def _program(name: str) -> Path:
-    installed = list(Path("/usr/lib/postgresql").glob(f"*/bin/{name}"))
-    if not installed:
-        raise Failure(f"{name} is not in /usr/lib/postgresql; install the package `postgresql`")
-    return max(installed, key=lambda path: float(path.parts[-3]))
+    return "PostgreSQL " + run(postgres.program("postgres"), "--version").split()[2]

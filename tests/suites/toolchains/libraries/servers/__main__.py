@@ -30,7 +30,7 @@ from werkzeug.serving import make_server
 HOST = "127.0.0.1"
 
 
-async def main() -> None:
+async def main(stack: contextlib.ExitStack) -> None:
     authority = trustme.CA()
     authority.cert_pem.write_to_path(sys.argv[1])
     trusted, untrusted = tls_context(authority), tls_context(trustme.CA())
@@ -42,7 +42,7 @@ async def main() -> None:
     apis_port = await serve_application(apis.application())
     # Like a hosted database, PostgreSQL has an authority of its own, which a client must be given.
     postgres_authority = trustme.CA()
-    _postgres, postgres_port = postgres.start(postgres_authority)
+    postgres_port = stack.enter_context(postgres.serve(postgres_authority))
     _redis, redis_port = redis_server.start()
     # Bound but not listening, so that nothing else takes the port.
     closed = socket.socket()

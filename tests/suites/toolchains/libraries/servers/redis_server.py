@@ -2,7 +2,7 @@
 
 import subprocess
 
-from postgres import free_port
+from support.ports import free_port
 
 # The server runs until the script's input ends, so that it stops however this process does.
 RUN = """
