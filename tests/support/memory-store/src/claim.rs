@@ -179,6 +179,10 @@ impl TypeClaim {
         let round_robin = RoundRobin::new(groups(table, &want.job_type).quota, last, now);
         let mut found =
             Self { want, at: ClaimPosition::FIRST, first: None, next_due: None, is_exhausted: false, round_robin };
+        if let Some(until) = table.ungrouped_hold(found.want.job_type.as_str(), now) {
+            found.next_due = Some(until);
+            found.is_exhausted = true;
+        }
         found.advance(table, now);
         found
     }
@@ -199,7 +203,7 @@ impl TypeClaim {
     /// Finds the next due job with a group, and the next one without.
     fn advance(&mut self, table: &Table, now: Timestamp) {
         groups(table, &self.want.job_type).advance(&mut self.round_robin, self.want.slots + self.want.ahead);
-        if self.first.is_none() {
+        if self.first.is_none() && !self.is_exhausted {
             self.advance_ungrouped(table, table.indexes.waiting.get(self.want.job_type.as_str()), now);
         }
     }

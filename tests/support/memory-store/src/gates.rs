@@ -22,11 +22,16 @@ impl Table {
 
     /// Puts a group hold on the group of `job`, so that none of its jobs starts before `until`. Never shortens a hold.
     pub(crate) fn hold_group(&mut self, job: JobRef, until: Timestamp, now: Timestamp) {
-        if let Some(Job { job_type, group: Some(group), .. }) = self.rows.get(&job).map(|row| &row.job) {
-            let held_until = self.holds.entry((job_type.clone(), group.clone())).or_insert(until);
+        if let Some(Job { job_type, group, .. }) = self.rows.get(&job).map(|row| &row.job) {
+            let held_until = self.holds.entry((job_type.clone(), group.clone().unwrap_or_default())).or_insert(until);
             *held_until = until.max(*held_until);
         }
         self.holds.retain(|_, until| *until > now);
+    }
+
+    /// Returns when the hold on a type's jobs without a group ends, if one is in effect.
+    pub(crate) fn ungrouped_hold(&self, job_type: &str, now: Timestamp) -> Option<Timestamp> {
+        self.holds.get(&(job_type.to_owned(), String::new())).copied().filter(|until| *until > now)
     }
 
     /// Counts a newly leased job against the rate limits of its type and its group.

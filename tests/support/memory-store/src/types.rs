@@ -57,7 +57,8 @@ impl Table {
         if let Gate::Closed(until) = total.gate(self.usage(&job.job_type, None), now) {
             return Some(Obstacle::TypeLimit(total, until));
         }
-        let of_group = self.usage(&job.job_type, Some(job.group.as_deref()?));
+        let Some(group) = &job.group else { return self.ungrouped_hold(&job.job_type, now).map(Obstacle::GroupHeld) };
+        let of_group = self.usage(&job.job_type, Some(group));
         if let Some(until) = of_group.hold(now) {
             return Some(Obstacle::GroupHeld(until));
         }

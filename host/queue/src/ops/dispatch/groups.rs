@@ -3,6 +3,7 @@
 //! Statements identify a group by one of its jobs. The name never leaves the database, because it might not be valid
 //! UTF-8.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::backend::Survey;
@@ -88,12 +89,17 @@ const USAGE: Sql = sql!(
 );
 
 /// Keeps all jobs with the same type and group as the job `$1` from starting before `$2`. If the group is already held
-/// for longer, that time stays.
+/// for longer, that time stays. A type's jobs without a group are held together, under an empty `group_key`.
 const HOLD: Sql = sql!(
     r#"
     INSERT INTO "jobs__holds" AS hold (type, group_key, held_until)
-    SELECT type, group_key, $2 FROM "jobs" WHERE seq = $1 AND group_key IS NOT NULL
+    SELECT type, coalesce(group_key, ''), $2 FROM "jobs" WHERE seq = $1
     ON CONFLICT (type, group_key) DO UPDATE SET held_until = greatest(hold.held_until, excluded.held_until)"#
+);
+
+/// Lists those of the types `$1` whose jobs without a group are held.
+const UNGROUPED_HOLDS: Sql = sql!(
+    r#"SELECT type, held_until FROM "jobs__holds" WHERE type = ANY ($1) AND group_key = '' AND held_until > $now"#
 );
 
 /// Deletes a few expired rows of `jobs__holds`. It runs whenever a row is added, so that no maintenance task is needed.
@@ -189,7 +195,14 @@ pub(super) async fn usage_of(tx: &dyn Tx, job: JobRef) -> Result<Option<Usage>> 
     tx.first(USAGE, &[&true, &true, &true, &job], usage).await
 }
 
-/// Keeps all jobs with the same type and group as `job` from starting for `length`. Does nothing if `job` has no group.
+/// Returns those of `types` whose jobs without a group are held, each with the end of its hold.
+pub(super) async fn ungrouped_holds(tx: &dyn Tx, types: Vec<&JobType>) -> Result<BTreeMap<String, Timestamp>> {
+    let holds = tx.all(UNGROUPED_HOLDS, &[&types], |row| Ok((row.get("type")?, row.get("held_until")?))).await?;
+    Ok(holds.into_iter().collect())
+}
+
+/// Keeps all jobs with the same type and group as `job` from starting for `length`. If `job` has no group, those are
+/// the type's other jobs without one.
 pub(crate) async fn hold(tx: &dyn Tx, job: JobRef, length: Duration) -> Result<()> {
     tx.execute(HOLD, &[&job, &tx.now().after(length.min(MAX_DELAY))]).await?;
     tx.execute(PRUNE_HOLDS, &[]).await.map(drop)

@@ -30,7 +30,10 @@ pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Option<Obstacle>> {
         return Ok(Some(Obstacle::TypeLimit(limits.total, until)));
     }
 
-    let Some(usage) = groups::usage_of(tx, job).await? else { return Ok(None) };
+    let Some(usage) = groups::usage_of(tx, job).await? else {
+        let mut holds = groups::ungrouped_holds(tx, vec![&job_type]).await?;
+        return Ok(holds.remove(&name).map(Obstacle::GroupHeld));
+    };
     if let Some(until) = usage.hold(tx.now()) {
         return Ok(Some(Obstacle::GroupHeld(until)));
     }

@@ -3,11 +3,12 @@
 //! A type's due jobs come from two sources. A [`Scan`] reads those without a group in claim order, and a [`GroupScan`]
 //! serves those with a group round-robin. The type's next job is whichever of the two candidates comes first.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::backend::{ClaimBackend, ClaimPosition, Scan, Survey};
 use super::gates::Limited;
-use super::groups::GroupScan;
+use super::groups::{self, GroupScan};
 use crate::ops::set_aside;
 use crate::policy::limits::Gate;
 use crate::sql::{Result, Tx};
@@ -39,8 +40,18 @@ pub(super) async fn read_first_jobs<B: ClaimBackend>(
     free_slots: usize,
     survey: Survey,
 ) -> Result<()> {
-    let scans = types.iter_mut().map(|of_type| (&of_type.want, &mut of_type.scan));
-    db.start_scans(scans, free_slots).await?;
+    let mut holds = BTreeMap::new();
+    if survey.has_group_holds {
+        holds = groups::ungrouped_holds(db.tx(), types.iter().map(|of_type| &of_type.want.job_type).collect()).await?;
+    }
+    let mut scans = Vec::with_capacity(types.len());
+    for of_type in &mut *types {
+        match holds.get(of_type.want.job_type.as_str()) {
+            Some(&until) => of_type.scan = Scan { is_complete: true, next_due: Some(until), ..Scan::default() },
+            None => scans.push((&of_type.want, &mut of_type.scan)),
+        }
+    }
+    db.start_scans(scans.into_iter(), free_slots).await?;
 
     for of_type in types {
         let job_type = &of_type.want.job_type;

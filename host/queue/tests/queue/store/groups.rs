@@ -147,6 +147,26 @@ async fn a_group_that_is_held_delays_nobody_else() {
 }
 
 #[test]
+async fn the_jobs_of_a_type_that_have_no_group_are_held_together() {
+    let queue = Queue::fresh();
+    queue.add(job("work")).await;
+    let first = queue.claim(1).await.remove(0);
+    let second = queue.add(job("work")).await;
+    queue.add(job("other")).await;
+    add(&queue, &[("a", 1)]).await;
+    let receipt = Receipt { group_hold: Some(HOUR), ..receipt(&first) };
+    queue.store.fail(WriteContext::local(), receipt, failure(Next::Retry(Duration::ZERO))).await.unwrap();
+
+    let claims = queue.store.claim(claim("work", 9)).await.unwrap();
+    assert_eq!(groups(&queue, &claims.jobs).await, "a");
+    let next = next_in(&claims, "work").unwrap().unwrap();
+    assert!(next > HOUR / 2 && next <= HOUR, "{next:?}");
+    let obstacle = queue.store.obstacle(&second).await.unwrap();
+    assert!(matches!(obstacle, Some(Obstacle::GroupHeld(_))), "{obstacle:?}");
+    assert_eq!(queue.store.claim(claim("other", 9)).await.unwrap().jobs.len(), 1);
+}
+
+#[test]
 async fn what_keeps_a_job_waiting_is_named() {
     let queue = limited(max_running(3), max_running(1)).await;
     let mut jobs = Vec::new();

@@ -190,11 +190,16 @@ pub(super) fn pause_or_limit(Facts { now, job, obstacle, .. }: &Facts) -> Option
             at_limit("group_limit", &format!("the group `{group}`"), quota, *until, *now)
         }
         Obstacle::GroupHeld(until) => {
-            let group = cell(job.group.as_deref().unwrap_or_default(), 64);
             let end = when::both(*until, *now);
-            let message = format!(
-                "a job in the group `{group}` was asked to retry later, so the whole group is waiting until {end}"
-            );
+            let message = match &job.group {
+                Some(group) => format!(
+                    "a job in the group `{}` was asked to retry later, so the whole group is waiting until {end}",
+                    cell(group, 64)
+                ),
+                None => format!(
+                    "a job of type `{job_type}` was asked to retry later, so those without a group are waiting until {end}"
+                ),
+            };
             Reason { until: Some(*until), ..Reason::new("group_held", message) }
         }
         Obstacle::SetAside { .. } => return None,
