@@ -2,14 +2,13 @@
 //!
 //! `cargo run --example monitor`
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use jobq::queue::prelude::*;
 use jobq::queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
 use jobq::queue::{
     AttemptFailure, Claim, DropSteps, Filter, JobType, NewJob, Next, Order, Outcome, Payload, Receipt, Retention,
-    RetryPolicies, Status, Want, WorkerName, WriteContext, summary,
+    Status, Want, WorkerName, WriteContext, summary,
 };
 
 #[tokio::main]
@@ -50,7 +49,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let dead = Filter { states: vec![Status::Dead], order: Order::Ended, limit: 50, ..Filter::default() };
     for job in store.summaries(dead).await?.jobs {
         println!("{} died: {}", job.id, job.error.as_deref().unwrap_or_default());
-        store.retry(WriteContext::local(), &job.id, Arc::new(RetryPolicies::default()), DropSteps::None).await?;
+        store.retry(WriteContext::local(), &job.id, DropSteps::None).await?;
     }
     println!("{}", summary(&store.counts().await?));
 

@@ -26,7 +26,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let backoff = Backoff { base: Duration::from_millis(50), ..Backoff::default() };
     let type_options =
         JobTypeOptions { policy: RetryPolicy { backoff, ..RetryPolicy::default() }, ..JobTypeOptions::default() };
-    let job_types = JobTypes { default: Arc::new(type_options), ..JobTypes::default() };
+    let job_types = JobTypes::new(type_options);
     let options = WorkerOptions { job_types, ..WorkerOptions::default() };
     let pool = Pool::start(Setup { store: store.clone(), handlers: Arc::new(handlers), options, tracer: None });
 

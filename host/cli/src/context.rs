@@ -145,7 +145,7 @@ impl Context {
     /// the caller reports that when it needs the queue.
     pub(crate) fn read_tenants(&self, settings: &Settings) {
         let job_types = &settings.worker.job_types;
-        if !job_types.plans.is_empty()
+        if job_types.has_plans()
             && let Ok(store) = self.try_open(settings, OpenMode::ReadOnly)
         {
             _ = self.block_on(async { Ok(job_types.tenants.refresh(&*store).await?) });

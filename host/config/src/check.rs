@@ -1,11 +1,10 @@
 //! Parses text into [`Settings`], reading every section and collecting every problem.
 
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::LazyLock;
 
 use jobq_sandbox::plugins::PluginOptions;
-use jobq_worker::{JobTypeOptions, JobTypes, TenantDirectory, WorkerOptions};
+use jobq_worker::{JobTypeOptions, JobTypes, WorkerOptions};
 
 use super::keys::shared_grants::SharedGrants;
 use super::keys::{defaults, hooks, jobs, plans, schedules, server, tables};
@@ -147,16 +146,18 @@ impl Reader<'_> {
         self.declared.push(DeclaredTable { name: "grants", keys: shared.keys });
         let plans = self.findings.within(&Scope::Daemon, |findings| plans::read(self.root, &default, base, findings));
         self.declared.push(DeclaredTable { name: "plans", keys: plans.keys });
-        worker.job_types = JobTypes {
-            default: Arc::new(default),
-            by_type: jobs.by_type,
-            ceilings: Arc::new(jobs.ceilings),
-            plans: Arc::new(plans.by_name),
-            tenants: TenantDirectory::default(),
-            deployed: None,
-            max_payload: queue.max_payload,
-            completed_kept: worker.retention.completed,
-        };
+        worker.job_types = JobTypes::new(default);
+        worker.job_types.max_payload = queue.max_payload;
+        worker.job_types.completed_kept = worker.retention.completed;
+        for (job_type, options) in jobs.by_type {
+            worker.job_types.set_table(job_type, options);
+        }
+        for (pattern, ceiling) in jobs.ceilings {
+            worker.job_types.set_pattern(pattern, ceiling);
+        }
+        for (name, plan) in plans.by_name {
+            worker.job_types.set_plan(name, plan);
+        }
 
         let schedules = self.findings.within(&Scope::Daemon, |findings| {
             schedules::read(self.root.get("schedules").map(|entry| &entry.value), queue.max_payload, findings)
@@ -236,9 +237,9 @@ fn may_name_queue(entry: &Entry) -> bool {
 
 /// Warns about network grants that jobq can't enforce because of a proxy, or that it will refuse at run time.
 fn note_network_grants(job_types: &JobTypes, has_proxy: bool, server: &server::Server, findings: &mut Findings) {
-    let of_types = job_types.by_type.iter().map(|(name, options)| (name.as_str(), options));
-    let of_patterns = job_types.ceilings.iter().map(|(pattern, ceiling)| (pattern.as_str(), &ceiling.options));
-    let of_plans = job_types.plans.iter().map(|(name, plan)| (name.as_str(), &plan.options));
+    let of_types = job_types.tables().map(|(name, options)| (name.as_str(), options));
+    let of_patterns = job_types.patterns().map(|(pattern, ceiling)| (pattern.as_str(), &*ceiling.options));
+    let of_plans = job_types.plans().map(|(name, plan)| (name, &*plan.options));
     for (name, options) in of_types.chain(of_patterns).chain(of_plans) {
         if has_proxy && let Some(grant) = options.grants.http.iter().find(|grant| grant.is_any_public_host()) {
             findings.notes.push(format!(
@@ -259,7 +260,7 @@ fn note_network_grants(job_types: &JobTypes, has_proxy: bool, server: &server::S
 /// Notes limits that have no effect: a type's concurrency above the daemon's, or an outcome's `max_attempts` above the
 /// type's.
 fn note_unused_limits(options: &WorkerOptions, findings: &mut Findings) {
-    for (name, own_options) in &options.job_types.by_type {
+    for (name, own_options) in options.job_types.tables() {
         let type_max = own_options.policy.max_attempts;
         for (outcome, policy) in own_options.policy.by_outcome.iter() {
             if let Some(outcome_max) = policy.max_attempts

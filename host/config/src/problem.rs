@@ -189,7 +189,7 @@ impl ConfigError {
     }
 
     /// Creates the error. `problems` may be in any order, because they are sorted by location here.
-    pub(crate) fn new(mut problems: Vec<Problem>) -> Self {
+    pub fn new(mut problems: Vec<Problem>) -> Self {
         sort(&mut problems);
         Self { problems }
     }

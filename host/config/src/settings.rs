@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::num::NonZeroU32;
 use std::path::PathBuf;
-use std::sync::Arc;
 
 use jobq_queue::{Durability, JobType, TableName, TypePattern};
 use jobq_sandbox::{EngineError, HttpProxy, Limits, NetworkOptions, Sandbox, SandboxOptions, Secret, plugins};
-use jobq_worker::JobTypeOptions;
+use jobq_worker::{JobTypeOptions, ResolvedType};
 
 use super::keys::database::Database;
 use super::keys::secrets::SecretSource;
@@ -70,9 +69,9 @@ pub struct Queue {
 }
 
 impl Settings {
-    /// Returns whether this type has a `[jobs.NAME]` table.
-    pub fn names(&self, job_type: &str) -> bool {
-        self.worker.job_types.by_type.contains_key(job_type)
+    /// Looks up a job type in the [catalogue](jobq_worker::JobTypes::resolve).
+    pub fn resolve<'a>(&'a self, job_type: &'a str) -> ResolvedType<'a> {
+        self.worker.job_types.resolve(job_type)
     }
 
     /// Returns the names of a type's secret variables, whether or not their values have been read.
@@ -134,15 +133,10 @@ impl Settings {
 
     fn highest(&self, limit: fn(&Limits) -> usize) -> usize {
         let job_types = &self.worker.job_types;
-        let of_ceilings = job_types.all_ceilings().map(|ceiling| &ceiling.options);
-        job_types
-            .by_type
-            .values()
-            .chain(of_ceilings)
-            .chain([&job_types.default])
-            .map(|options| limit(&options.limits))
-            .max()
-            .unwrap_or(0)
+        let of_tables = job_types.tables().map(|(_, options)| options);
+        let of_ceilings = job_types.ceilings().map(|ceiling| &*ceiling.options);
+        let all = of_tables.chain(of_ceilings).chain([job_types.defaults()]);
+        all.map(|options| limit(&options.limits)).max().unwrap_or(0)
     }
 
     /// Returns the keys whose change in `new` requires a restart. `self` must be the settings that the daemon started
@@ -205,13 +199,13 @@ impl Settings {
             ("[retention]", self.worker.retention != new.worker.retention),
             ("[schedules]", self.worker.schedules != new.worker.schedules),
             ("[hooks]", self.worker.hooks != new.worker.hooks),
-            ("[plans]", jobs.plans != new_jobs.plans),
-            ("[defaults]", jobs.default != new_jobs.default),
+            ("[plans]", jobs.plans().ne(new_jobs.plans())),
+            ("[defaults]", jobs.defaults() != new_jobs.defaults()),
         ];
         let mut changes: Vec<String> =
             tables.into_iter().filter(|(_, differs)| *differs).map(|(table, _)| table.to_owned()).collect();
         for name in self.changed_types(new) {
-            changes.push(match (self.names(name.as_str()), new.names(name.as_str())) {
+            changes.push(match (self.resolve(name.as_str()).has_table(), new.resolve(name.as_str()).has_table()) {
                 (true, false) => format!("type `{name}` (removed)"),
                 (false, true) => format!("type `{name}` (added)"),
                 _ => format!("type `{name}`"),
@@ -223,9 +217,9 @@ impl Settings {
 
     /// Returns the patterns whose table, including what it inherits, differs in `new`.
     fn changed_patterns(&self, new: &Self) -> Vec<TypePattern> {
-        let ceilings = &self.worker.job_types.ceilings;
-        let new_ceilings = &new.worker.job_types.ceilings;
-        let patterns: BTreeSet<&TypePattern> = ceilings.keys().chain(new_ceilings.keys()).collect();
+        let ceilings = BTreeMap::from_iter(self.worker.job_types.patterns());
+        let new_ceilings = BTreeMap::from_iter(new.worker.job_types.patterns());
+        let patterns: BTreeSet<&TypePattern> = ceilings.keys().chain(new_ceilings.keys()).copied().collect();
         let differs = |pattern: &&TypePattern| {
             let prefix = pattern.prefix().unwrap_or_default();
             ceilings.get(*pattern) != new_ceilings.get(*pattern)
@@ -234,28 +228,19 @@ impl Settings {
         patterns.into_iter().filter(differs).cloned().collect()
     }
 
-    /// Returns the options in the table of a job type or a pattern.
-    pub fn table_mut(&mut self, name: &TypePattern) -> Option<&mut JobTypeOptions> {
-        let job_types = &mut self.worker.job_types;
-        let options = match name.prefix() {
-            Some(_) => &mut Arc::make_mut(&mut job_types.ceilings).get_mut(name)?.options,
-            None => job_types.by_type.get_mut(name.as_str())?,
-        };
-        Some(Arc::make_mut(options))
-    }
-
     /// Returns the options in the table that has the secret `source`.
     fn table_with(&mut self, source: &SecretSource) -> Option<&mut JobTypeOptions> {
-        let Some(plan) = source.plan() else { return self.table_mut(source.job_type()) };
-        let plan = Arc::make_mut(&mut self.worker.job_types.plans).get_mut(plan)?;
-        Some(Arc::make_mut(&mut plan.options))
+        match source.plan() {
+            Some(plan) => self.worker.job_types.plan_mut(plan),
+            None => self.worker.job_types.table_mut(source.job_type()),
+        }
     }
 
     /// Returns the types whose `[jobs.NAME]` table, including what it inherits, differs in `new`.
     pub fn changed_types(&self, new: &Self) -> Vec<JobType> {
-        let options = &self.worker.job_types.by_type;
-        let new_options = &new.worker.job_types.by_type;
-        let names: BTreeSet<&JobType> = options.keys().chain(new_options.keys()).collect();
+        let options = BTreeMap::from_iter(self.worker.job_types.tables());
+        let new_options = BTreeMap::from_iter(new.worker.job_types.tables());
+        let names: BTreeSet<&JobType> = options.keys().chain(new_options.keys()).copied().collect();
         let differs = |name: &&JobType| {
             options.get(*name) != new_options.get(*name)
                 || self.plugins.types.get(name.as_str()) != new.plugins.types.get(name.as_str())
@@ -266,7 +251,7 @@ impl Settings {
     /// Drops the secrets of every other type, for a command that runs only this type's guests.
     #[must_use]
     pub fn with_secrets_of_none_but(mut self, job_type: &JobType) -> Self {
-        let pattern = self.worker.job_types.ceiling_of(job_type.as_str()).map(|(pattern, _)| pattern);
+        let pattern = self.resolve(job_type.as_str()).ceiling().map(|(pattern, _)| pattern);
         let table = pattern.unwrap_or_else(|| job_type.into());
         self.secrets.retain(|source| *source.job_type() == table);
         self
@@ -288,7 +273,7 @@ impl Settings {
         let mut findings = Findings::default();
         for source in &self.secrets.clone() {
             // A worker has its own environment, so the daemon doesn't need these, and never holds them.
-            if self.worker.job_types.of(source.job_type().as_str()).is_external {
+            if self.resolve(source.job_type().as_str()).options.is_external {
                 continue;
             }
             let Some(value) = findings.take(source.value(&variable)) else { continue };
@@ -306,7 +291,7 @@ impl Settings {
         }
         self.notes.extend(findings.notes);
         for (job_type, secrets) in variables {
-            if let Some(options) = self.table_mut(&job_type) {
+            if let Some(options) = self.worker.job_types.table_mut(&job_type) {
                 options.grants.secrets = secrets.into_iter().collect();
             }
         }

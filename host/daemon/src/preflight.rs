@@ -5,8 +5,6 @@ use jobq_config::{Settings, suggest};
 use jobq_sandbox::plugins::{NotServed, PluginTypes, files_named_after};
 use jobq_worker::ServedTypes;
 
-use crate::api::fleet::external::is_external;
-
 /// The remedy for a type without a working plugin.
 pub const HELP_WITH_PLUGIN: &str = "put a working .js, .ts, .py or .wasm file in the plugin directory, run `jobq plugin build` if the \
      handler is in jobs/, or remove the type from the settings";
@@ -35,7 +33,7 @@ pub fn unserved<'a>(settings: &'a Settings, types: &PluginTypes) -> Vec<Unserved
 
     let mut unserved = Vec::new();
     for (name, path) in named {
-        if may_be_served(name, settings, types) {
+        if settings.resolve(name).handler(types).may_be_served() {
             continue;
         }
         let Err(why) = types.serving(name) else { continue };
@@ -51,13 +49,6 @@ pub fn unserved<'a>(settings: &'a Settings, types: &PluginTypes) -> Vec<Unserved
         unserved.push(Unserved { path, message, help });
     }
     unserved
-}
-
-/// Returns whether a plugin, an external worker or a deployment can serve `name`, which may be a pattern. A type that
-/// has a ceiling may be deployed at any time.
-pub fn may_be_served(name: &str, settings: &Settings, types: &PluginTypes) -> bool {
-    let is_deployable = name.ends_with('*') || settings.worker.job_types.ceiling_of(name).is_some();
-    is_deployable || is_external(name, settings) || types.serving(name).is_ok()
 }
 
 /// Returns the external types that also have a plugin file, each with a message.
@@ -76,7 +67,7 @@ pub fn unused_plugins(settings: &Settings) -> Vec<(&str, String)> {
 /// fails.
 pub fn missing_directories(settings: &Settings) -> Vec<(&str, String)> {
     let mut missing = Vec::new();
-    for (name, rule) in &settings.worker.job_types.by_type {
+    for (name, rule) in settings.worker.job_types.tables() {
         for dir in rule.grants.dirs.iter().filter(|dir| !dir.host.is_dir()) {
             let what = if dir.host.exists() { "is not a directory" } else { "does not exist" };
             let host = dir.host.display();

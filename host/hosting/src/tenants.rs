@@ -169,11 +169,11 @@ impl TenantAdmin<'_> {
     }
 
     fn require_plan(&self, plan: &str) -> Result<(), TenantError> {
-        let plans = &self.settings.worker.job_types.plans;
-        if plans.contains_key(plan) {
+        let plans: Vec<String> = self.settings.worker.job_types.plans().map(|(name, _)| name.to_owned()).collect();
+        if plans.iter().any(|name| name == plan) {
             return Ok(());
         }
-        Err(TenantError::NoPlan { plan: plan.to_owned(), plans: plans.keys().cloned().collect() })
+        Err(TenantError::NoPlan { plan: plan.to_owned(), plans })
     }
 }
 

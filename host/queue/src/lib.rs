@@ -73,7 +73,7 @@ pub use self::open::{Backend, OpenError, check_tables, open};
 pub use self::policy::crash::{Crash, Suspect};
 pub use self::policy::dependency::{DependencyState, Relative, Relatives};
 pub use self::policy::limits::{Quota, Rate, TypeLimits};
-pub use self::policy::retry::{Backoff, Next, OutcomePolicy, RetryPolicies, RetryPolicy, Tries, snooze_delay};
+pub use self::policy::retry::{Backoff, Next, OutcomePolicy, RetryPolicy, Tries, limit_after_retry, snooze_delay};
 pub use self::policy::state::{CancelledBy, Event, Outcome, Status};
 pub use self::policy::suspicion::Crashes;
 pub use self::policy::turns::{Turn, Turns};

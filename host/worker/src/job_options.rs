@@ -48,7 +48,7 @@ impl JobRequest {
             return Err(JobOptionError::NoAttempts);
         }
         let job = NewJob {
-            priority: self.priority.unwrap_or(job_types.of(job_type.as_str()).priority),
+            priority: self.priority.unwrap_or(job_types.resolve(job_type.as_str()).options.priority),
             due: self.due,
             max_attempts: self.max_attempts,
             key: self.key.as_deref().map(Key::parse).transpose()?,
@@ -162,7 +162,7 @@ impl JobOptionError {
 impl JobOptions {
     /// Validates the options and sets them on `job`, whose type and key must already be set.
     fn apply(&self, job: NewJob, job_types: &JobTypes) -> Result<NewJob, JobOptionError> {
-        let max_timeout = job_types.of(job.job_type.as_str()).max_timeout;
+        let max_timeout = job_types.resolve(job.job_type.as_str()).options.max_timeout;
         if self.tags.contains_key(HookState::TAG) {
             return Err(JobOptionError::ReservedTag);
         }
@@ -261,7 +261,8 @@ mod tests {
         let payload = Payload::parse("{}".to_owned(), 2).unwrap();
         let job = NewJob { key, ..NewJob::new(JobType::parse("next").unwrap(), payload) };
         let options: JobOptions = serde_json::from_str(options).map_err(|error| error.to_string())?;
-        let job_types = JobTypes { completed_kept: Some(Duration::from_secs(3600)), ..JobTypes::default() };
+        let mut job_types = JobTypes::default();
+        job_types.completed_kept = Some(Duration::from_secs(3600));
         options.apply(job, &job_types).map_err(|error| error.to_string())
     }
 

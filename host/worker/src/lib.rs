@@ -9,6 +9,8 @@
 
 mod attempt;
 pub mod authorization;
+mod backlog;
+mod catalogue;
 mod deployments;
 mod external;
 mod handlers;
@@ -27,7 +29,9 @@ mod tenants;
 
 pub use self::attempt::end::{AttemptEnd, decide};
 pub use self::attempt::step_retry::FailedTry;
-pub use self::deployments::backlog::Room;
+pub use self::backlog::{Backlog, Room};
+pub use self::catalogue::job_types::{HandlerSource, JobTypes, Owner, PluginFiles, ResolvedType, Suspension};
+pub use self::catalogue::options::{Ceiling, FollowUpLimits, JobTypeOptions};
 pub use self::deployments::gate::{DeploymentGate, GateError};
 pub use self::external::attempts::{external_name, is_external, lease_owner};
 pub use self::external::claims::{ExternalJob, Wanted};
@@ -41,10 +45,7 @@ pub use self::handlers::{Handler, Handlers, PluginHandlers};
 pub use self::machine::share::{default_share, reserved_slots};
 pub use self::machine::steps::outcome as step_outcome;
 pub use self::machine::uncommitted::{Commits, Uncommitted};
-pub use self::options::{
-    Ceiling, FollowUpLimits, HookEvent, HookOptions, JobTypeOptions, JobTypes, ServedTypes, WorkerOptions,
-    auto_concurrency,
-};
+pub use self::options::{HookEvent, HookOptions, ServedTypes, WorkerOptions, auto_concurrency};
 pub use self::pool::final_flush::final_flush;
 pub use self::pool::health::Health;
 pub use self::pool::{Pool, Setup, Waker};
@@ -54,4 +55,3 @@ pub use self::state::reloads::Reloads;
 pub use self::telemetry::events::{EndedAttempt, FailedAttempt, Failures};
 pub use self::telemetry::spans::{AttemptSpan, AttemptTracer};
 pub use self::tenants::directory::TenantDirectory;
-pub use self::tenants::standing::Suspension;

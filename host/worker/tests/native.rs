@@ -2,7 +2,6 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -29,14 +28,14 @@ impl App {
         let store = Arc::new(SqliteStore::open(Database::new(dir.path().join("q.db")), OpenMode::Create).unwrap());
         let type_options = |timeout| {
             let limits = Limits { timeout, ..Limits::default() };
-            Arc::new(JobTypeOptions {
+            JobTypeOptions {
                 limits,
                 policy: RetryPolicy { max_attempts: 1, ..RetryPolicy::default() },
                 ..JobTypeOptions::default()
-            })
+            }
         };
-        let by_type = BTreeMap::from([(JobType::parse("forever").unwrap(), type_options(Duration::from_millis(50)))]);
-        let job_types = JobTypes { default: type_options(Duration::from_secs(3600)), by_type, ..JobTypes::default() };
+        let mut job_types = JobTypes::new(type_options(Duration::from_secs(3600)));
+        job_types.set_table(JobType::parse("forever").unwrap(), type_options(Duration::from_millis(50)));
         let options = WorkerOptions { job_types, shutdown_grace: Duration::ZERO, ..WorkerOptions::default() };
         let handlers = NativeHandlers::new()
             .on("echo", |job: NativeJob| async move { Ok(job.call.payload.clone()) })
@@ -172,7 +171,7 @@ async fn saga(job: NativeJob) -> Result<String, JobError> {
 async fn a_refunded_order_is_not_shipped_by_a_retry() {
     let app = App::new();
     let (job, _) = app.run("saga").await;
-    app.store.retry(WriteContext::local(), &job.id, Arc::default(), DropSteps::None).await.unwrap();
+    app.store.retry(WriteContext::local(), &job.id, DropSteps::None).await.unwrap();
     app.pool.waker().wake();
     let job = app.until(&job.id, |job| job.status.is_terminal()).await;
     assert_eq!((job.error.as_deref(), SHIPMENTS.load(Ordering::SeqCst)), (Some("step `ship` failed: no courier"), 2));
@@ -276,7 +275,7 @@ async fn step_once_does_not_repeat_an_interrupted_step() {
     let app = App::new();
     let id = app.enqueue("pay_once").await;
     app.until(&id, |job| job.status == Status::Dead).await;
-    app.store.retry(WriteContext::local(), &id, Arc::default(), DropSteps::None).await.unwrap();
+    app.store.retry(WriteContext::local(), &id, DropSteps::None).await.unwrap();
     app.pool.waker().wake();
     let job = app.until(&id, |job| job.status == Status::Dead && job.attempts == 2).await;
     assert!(job.error.as_deref().unwrap().contains("step `pay` was interrupted"), "{job:?}");

@@ -50,8 +50,8 @@ async fn run(handlers: NativeHandlers, max_timeout: Duration) -> (Outcome, usize
 
     let limits = Limits { timeout: TIMEOUT, ..Limits::default() };
     let policy = RetryPolicy { max_attempts: 1, ..RetryPolicy::default() };
-    let default = Arc::new(JobTypeOptions { limits, policy, max_timeout, ..JobTypeOptions::default() });
-    let options = WorkerOptions { job_types: JobTypes { default, ..JobTypes::default() }, ..WorkerOptions::default() };
+    let defaults = JobTypeOptions { limits, policy, max_timeout, ..JobTypeOptions::default() };
+    let options = WorkerOptions { job_types: JobTypes::new(defaults), ..WorkerOptions::default() };
     let _pool = Pool::start(Setup { store: store.clone(), handlers: Arc::new(handlers), options, tracer: None });
     loop {
         if let Some(attempt) = store.attempts(&id).await.unwrap().first() {

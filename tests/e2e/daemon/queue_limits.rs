@@ -80,3 +80,38 @@ fn a_daemon_without_the_settings_removes_no_limit() {
     assert_eq!(project.jobq(&["run", "--drain"]).code, 0);
     assert_eq!(project.count(limited), 0);
 }
+
+#[test]
+fn a_file_under_a_pattern_has_its_limits_from_its_first_job() {
+    let project = TestProject::new("[jobs.'api.*']\nrate = '2/1h'\n");
+    project.plugin("api.first", "echo");
+    bulk(&project, 5, r#"{"type": "api.first"}"#);
+    let mut daemon = project.daemon();
+    let late = r#"{"type": "api.late"}"#.to_owned() + "\n";
+    assert_eq!(project.jobq_with_input(&["enqueue", "--force", "--bulk", "-"], late.repeat(5).as_bytes()).code, 0);
+    project.plugin("api.late", "echo");
+
+    for job_type in ["api.first", "api.late"] {
+        let jobs = |status: &str| {
+            project.count(&format!("SELECT count(*) FROM jobs WHERE type = '{job_type}' AND status = '{status}'"))
+        };
+        eventually("two jobs to complete", || (jobs("completed") >= 2).then_some(()));
+        assert_eq!(jobs("pending"), 3, "{job_type}");
+    }
+
+    project.configure("");
+    daemon.signal("HUP");
+    daemon.await_line("settings reloaded");
+    await_completed(&project, 10);
+}
+
+#[test]
+fn a_drain_waits_for_the_limits_of_a_file_under_a_pattern() {
+    let project = TestProject::new("[worker]\nconcurrency = 4\n[jobs.'api.*']\nmax_running = 1\n");
+    project.plugin("api.sleep", "sleep");
+    bulk(&project, 6, r#"{"type": "api.sleep", "payload": {"ms": 20}}"#);
+    project.sql().execute_batch(RECORD).unwrap();
+    assert_eq!(project.jobq(&["run", "--drain"]).code, 0);
+    assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'completed'"), 6);
+    assert_eq!(project.count("SELECT max(running) FROM seen"), 1);
+}

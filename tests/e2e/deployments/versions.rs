@@ -187,3 +187,16 @@ fn deploying_needs_a_token_with_the_role_and_a_ceiling() {
     served.send_as("root", "PUT", "/v1/types/a", &deployment).refusal(403, "forbidden", &["no ceiling"]);
     assert_eq!(served.send_as("root", "PUT", "/v1/types/acme.a", &deployment).status, 201);
 }
+
+#[test]
+fn stored_settings_that_cannot_be_read_are_never_taken_for_none() {
+    let served = start("");
+    served.deploy("acme.a", &with(returning("1"), "settings", json!({ "timeout": "1s" })));
+    served.project.execute("UPDATE jobs__deployments SET settings = '[1'");
+    assert!(served.read("acme", "/v1/types/acme.a/versions")["versions"][0]["settings"].is_null());
+
+    let refused = served.try_deploy("acme.a", &returning("2"));
+    assert!(refused.json()["detail"].as_str().unwrap().contains("again with `settings`"), "{refused:?}");
+    served.deploy("acme.a", &with(returning("2"), "settings", json!({})));
+    assert_eq!(served.result("acme.a"), "2");
+}

@@ -51,6 +51,16 @@ fn max_pending_holds_for_large_and_concurrent_bulks() {
 }
 
 #[test]
+fn duplicates_take_no_room_under_max_pending() {
+    let served = Served::with(&format!("{SETTINGS}[server]\nmax_pending = 3\n"), &[]);
+    let job = r#"{"type": "a", "key": "k"}"#;
+    assert_eq!(served.post("/v1/jobs", job).status, 201);
+    for _ in 0..50 {
+        assert_eq!(served.post("/v1/jobs", job).status, 200);
+    }
+}
+
+#[test]
 fn a_low_max_payload_does_not_limit_steps_errors_or_the_number_of_follow_ups() {
     let served = Served::with(&format!("{SETTINGS}[queue]\nmax_payload = '16KiB'\n[worker]\nlease = '5m'\n"), &[]);
     let claim = || {

@@ -38,6 +38,23 @@ fn a_deployment_that_omits_a_limit_gets_the_default_capped_by_its_ceiling() {
 }
 
 #[test]
+fn a_manual_retry_takes_no_attempts_away() {
+    let served = start("max_attempts = 10");
+    let acme = served.sign_up("acme");
+    let failing = returning("{ throw new Error(`of ${job.maxAttempts}`) }");
+    let settings = json!({ "max_attempts": 10, "backoff": { "base": "1h" } });
+    acme.deploy("acme.a", &with(failing, "settings", settings));
+    let id = acme.enqueue(&json!({ "type": "acme.a" }));
+    served.project.await_status(&id, "failed");
+
+    acme.expect(200, "POST", &format!("/v1/jobs/{id}/retry"), &json!({}));
+    let job = eventually("the second attempt", || Some(served.project.show(&id)).filter(|job| job["attempts"] == 2));
+    assert_eq!(job["status"], "failed");
+    assert!(job["error"].as_str().unwrap().contains("of 10"), "{job}");
+    assert!(served.project.jobq(&["show", &id]).stdout.contains("2/10"));
+}
+
+#[test]
 fn webassembly_needs_a_plan_that_allows_it_and_must_fit_into_memory() {
     let served = start("[plans.pro]\nwasm = true\nmemory = '8MiB'");
     let acme = served.sign_up("acme");

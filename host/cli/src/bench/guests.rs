@@ -40,7 +40,7 @@ impl Guests {
     /// Fails if the plugin doesn't load.
     pub(super) async fn load(workspace: &Path, workload: &Workload, options: &WorkerOptions) -> anyhow::Result<Self> {
         let dir = subdirectory(workspace, "plugins")?;
-        let of_type = options.job_types.of(workload.job_type.as_str());
+        let of_type = options.job_types.resolve(workload.job_type.as_str()).options;
         let max_memory = of_type.limits.memory;
         let slots = options.concurrency.get();
         let sandbox = Arc::new(Sandbox::new(jobq_sandbox::SandboxOptions { slots, max_memory, ..Default::default() })?);

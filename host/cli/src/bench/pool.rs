@@ -56,8 +56,8 @@ impl<Q> BenchPool<Q> {
         options: WorkerOptions,
     ) -> Self {
         let job_types = &options.job_types;
-        let limits =
-            job_types.by_type.values().chain([&job_types.default]).map(|type_options| type_options.limits.timeout);
+        let all = job_types.tables().map(|(_, options)| options).chain([job_types.defaults()]);
+        let limits = all.map(|type_options| type_options.limits.timeout);
         let outcome_timeout = limits.max().unwrap_or_default().saturating_add(TIMEOUT);
         let pool = Pool::start(Setup { store: store.clone(), handlers, options, tracer: None });
         Self { store, pool, outcome_timeout, queue }

@@ -98,7 +98,7 @@ impl Figures {
 pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Path) -> anyhow::Result<Report> {
     let machine = Machine::detect(workspace);
     let guests = Guests::load(workspace, &plan.workload, options).await?;
-    guests.check_once(&plan.workload, options.job_types.of(plan.workload.job_type.as_str())).await?;
+    guests.check_once(&plan.workload, options.job_types.resolve(plan.workload.job_type.as_str()).options).await?;
 
     let mut runs = Vec::new();
     for _ in 0..plan.runs.get() {
@@ -131,7 +131,7 @@ async fn run(plan: &Plan, guests: &Guests, options: &WorkerOptions, workspace: &
         let native = NativeHandlers::new().on(workload.job_type.as_str(), |_| async { Ok(String::new()) });
         store = Some(through_a_queue(plan, Arc::new(native), options, workspace).await?);
         sandbox_floor_per_s =
-            Some(guests.floor(workload, options.job_types.of(workload.job_type.as_str()), jobs).await?);
+            Some(guests.floor(workload, options.job_types.resolve(workload.job_type.as_str()).options, jobs).await?);
         if plan.server.is_none() {
             let payload = workload.payload.as_str().to_owned();
             let jobs = load.jobs.get();

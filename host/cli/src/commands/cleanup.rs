@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use clap::builder::TypedValueParser;
 use jobq_config::Settings;
-use jobq_daemon::api::fleet::external::is_external;
-use jobq_queue::{OpenMode, Retention, RetentionByType, Status, Store, StoreError, TenantName};
+use jobq_queue::{OpenMode, Retention, RetentionByType, Status, Store, StoreError};
 use jobq_sandbox::plugins::PluginTypes;
+use jobq_worker::HandlerSource;
 
 use super::many;
 use crate::args::filter::State;
@@ -72,11 +72,11 @@ impl Args {
 /// Returns the retention of each type, as a daemon with these `settings` would apply it.
 async fn retention_by_type(args: &Args, settings: &Settings, store: &dyn Store) -> anyhow::Result<RetentionByType> {
     let files = PluginTypes::read(&settings.plugins);
-    let is_served = |name: &str| {
-        let job_types = &settings.worker.job_types;
-        let stands_for_tenants = name == TenantName::SELF && !job_types.plans.is_empty();
-        let has_handler = files.serving(name).is_ok() || job_types.ceilings.contains_key(name) || stands_for_tenants;
-        (has_handler && settings.worker.types.includes(name)) || is_external(name, settings)
+    let patterns = settings.worker.served_patterns();
+    let is_served = |name: &str| match settings.resolve(name).handler(&files) {
+        HandlerSource::External => true,
+        HandlerSource::File => settings.worker.types.includes(name),
+        HandlerSource::MissingFile | HandlerSource::Deployment | HandlerSource::Unknown => patterns.contains(name),
     };
     let mut lifetimes = store.lifetimes().await?;
     for (types, lifetime) in &mut lifetimes {

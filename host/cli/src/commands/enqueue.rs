@@ -1,5 +1,6 @@
 //! `jobq enqueue`: adds one job, or many from a file in one transaction.
 
+use std::cell::LazyCell;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,11 +9,12 @@ use anyhow::Context as _;
 use jobq_config::Settings;
 use jobq_daemon::api::RequestError;
 use jobq_daemon::api::fleet::daemons;
-use jobq_daemon::api::fleet::known_types::KnownTypes;
+use jobq_daemon::api::fleet::known_types::require_known;
 use jobq_daemon::api::jobs::authorize::{authorize_all, owners};
 use jobq_daemon::api::jobs::disk_reserve;
 use jobq_daemon::api::jobs::new_job::{EnqueuedObject, JobFields, ManyJobs};
-use jobq_queue::{Enqueued, NewJob, OpenMode, Priority, Quota, Store, TraceParent, WriteContext};
+use jobq_queue::{Enqueued, JobType, NewJob, OpenMode, Priority, Quota, Store, TraceParent, WriteContext};
+use jobq_sandbox::plugins::PluginTypes;
 use jobq_worker::authorization::Caller;
 
 use super::enqueue_wait;
@@ -143,11 +145,8 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     let text = read_payload(args.payload.as_deref().unwrap_or("{}"), settings.queue.max_payload)?;
     let fields = args.options.fields(args.job_type.unwrap_or_default())?;
     let mut job = fields.job(text, &settings)?;
-    let known = known(&settings, args.force);
-    if known.require(&job.job_type, &settings).is_err() {
-        known.with_deployed(context.deployed_types(&settings)).require(&job.job_type, &settings)?;
-    }
-    let per_group = &settings.worker.job_types.of(job.job_type.as_str()).queue_limits.per_group;
+    type_check(&settings, args.force, context)(&job.job_type)?;
+    let per_group = &settings.resolve(job.job_type.as_str()).options.queue_limits.per_group;
     if job.group.is_none() && *per_group != Quota::default() {
         print_stderr(format!("the `per_group` limits of `{}` don't apply: the job has no `--group`", job.job_type));
     }
@@ -249,22 +248,37 @@ fn open(settings: &Settings, context: &Context) -> anyhow::Result<Arc<dyn Store>
     Ok(store)
 }
 
-/// Returns the job types that may be enqueued. With `--force`, that is all of them.
-fn known(settings: &Settings, force: bool) -> KnownTypes {
-    if force { KnownTypes::All } else { KnownTypes::of(settings, "`--force` enqueues it anyway") }
+/// Returns a function that refuses an unknown job type, unless `force` is set.
+fn type_check(settings: &Settings, force: bool, context: &Context) -> impl Fn(&JobType) -> Result<(), Failure> {
+    let files = PluginTypes::read(&settings.plugins);
+    let deployed = LazyCell::new(|| context.deployed_types(settings));
+    move |job_type| {
+        if force {
+            return Ok(());
+        }
+        require_known(job_type, settings, &files, || &*deployed, "`--force` enqueues it anyway")
+    }
 }
 
 /// Reads a `--bulk` file, which has one job per line. The error lists the invalid lines.
-fn read_bulk(file: &Path, settings: &Settings, known: &KnownTypes) -> Result<Vec<NewJob>, Failure> {
+fn read_bulk(
+    file: &Path,
+    settings: &Settings,
+    check_type: impl Fn(&JobType) -> Result<(), Failure>,
+) -> Result<Vec<NewJob>, Failure> {
     let bytes = read_file(file)?;
     let mut jobs = Vec::new();
     let mut problems = Vec::new();
-    let mut many = ManyJobs::new(settings, known);
+    let mut many = ManyJobs::new(settings);
     for (number, line) in bytes.split(|byte| *byte == b'\n').enumerate() {
         if line.trim_ascii().is_empty() {
             continue;
         }
-        match many.add(line) {
+        let checked = many.add(line).and_then(|job| {
+            check_type(&job.job_type).map_err(|failure| failure.in_one_line())?;
+            Ok(job)
+        });
+        match checked {
             Ok(job) => jobs.push(job),
             Err(problem) => problems.push(format!("  line {}: {problem}", number + 1)),
         }
@@ -280,8 +294,7 @@ fn read_bulk(file: &Path, settings: &Settings, known: &KnownTypes) -> Result<Vec
 }
 
 fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> anyhow::Result<Code> {
-    let known = known(settings, force).with_deployed(context.deployed_types(settings));
-    let jobs = read_bulk(file, settings, &known)?;
+    let jobs = read_bulk(file, settings, type_check(settings, force, context))?;
     let store = open(settings, context)?;
     let results = context.block_on(async {
         authorize_all(&Caller::CommandLine, &jobs, &*store, settings).await.map_err(RequestError::from)?;

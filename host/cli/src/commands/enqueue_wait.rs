@@ -72,7 +72,7 @@ async fn await_load_error(
 /// Explains why none of the running `daemons` can load the handler, if that is so.
 fn load_error(daemons: &[Daemon], job_type: &JobType, settings: &Settings) -> Option<String> {
     let name = job_type.as_str();
-    match Service::of(name, daemons) {
+    match Service::of(&settings.resolve(name), daemons) {
         Service::Broken | Service::Refused => {
             let reason = reports(daemons, job_type).find_map(|report| report.reason.as_ref())?;
             Some(format!("the handler of `{name}` doesn't load: {reason}"))

@@ -9,10 +9,11 @@ use jobq_daemon::api::format::cell::first_line;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job;
 use jobq_daemon::api::jobs::waits::Suspension;
-use jobq_hosting::{OptionsByType, options_by_type};
+use jobq_hosting::with_deployments;
 use jobq_queue::{
     Daemon, Filter, Id, Inspector, Job, JobSummary, JobTime, Order, Page, Resolved, Status, Store, Timestamp, Waiting,
 };
+use jobq_worker::JobTypes;
 
 use crate::args::filter::FilterArgs;
 use crate::args::parse;
@@ -212,8 +213,8 @@ async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) ->
     let running = daemons::running(store).await?;
     let ids = shown_ids(store, &jobs).await?;
     let waits = waits(store, &jobs).await?;
-    let options = options_by_type(store, jobs.iter().map(|job| &*job.job_type).collect(), settings).await?;
-    output::print_coloured(&table(&jobs, ids, &waits, &running, &options, settings, store.now()))?;
+    let job_types = with_deployments(store, jobs.iter().map(|job| &*job.job_type).collect(), settings).await?;
+    output::print_coloured(&table(&jobs, ids, &waits, &running, &job_types, settings, store.now()))?;
 
     if may_have_more && filter.compares_each() {
         print_stderr("there may be more; raise `--limit` to list them");
@@ -274,7 +275,7 @@ fn table(
     ids: Vec<String>,
     waits: &[Option<Suspension>],
     running: &[Daemon],
-    options: &OptionsByType,
+    job_types: &JobTypes,
     settings: &Settings,
     now: Timestamp,
 ) -> String {
@@ -300,7 +301,7 @@ fn table(
             Cell::new(cell(&job.job_type, 64)),
             Cell::new(job.status_name(now)).fg(terminal::status_colour(job.status)),
             Cell::new(when),
-            Cell::new(attempts(job, options)),
+            Cell::new(attempts(job, job_types)),
             Cell::new(job.priority),
             Cell::new(note),
         ]
@@ -308,14 +309,12 @@ fn table(
     output::table(columns, jobs.iter().zip(ids).zip(waits).map(row))
 }
 
-/// Formats the attempts so far and, if it is known, their limit, such as `2/5`. A running attempt is included.
-pub(crate) fn attempts(job: &Job, options: &OptionsByType) -> String {
-    let of_type = options.get(&job.job_type).map(|options| options.policy.max_attempts);
+/// Formats the attempts so far and their limit, such as `2/5`. A running attempt is included.
+pub(crate) fn attempts(job: &Job, job_types: &JobTypes) -> String {
     let count = job.attempts.saturating_add(u32::from(job.status == Status::Running));
-    match job.max_attempts.or(of_type) {
-        Some(limit) => format!("{count}/{limit}"),
-        None => count.to_string(),
-    }
+    let latest = job.attempts.saturating_add(u32::from(!job.status.is_terminal()));
+    let limit = job_types.resolve(&job.job_type).options.policy.limit(job.max_attempts, latest);
+    format!("{count}/{limit}")
 }
 
 /// Returns the `NOTE` cell: the job's progress, its error, or why it hasn't started.

@@ -57,8 +57,7 @@ impl Selector {
         } else {
             context.open(&settings, OpenMode::Existing)?
         };
-        let policies = Arc::new(settings.worker.job_types.policies());
-        let queue = Queue { store, context: WriteContext::local().clone(), policies };
+        let queue = Queue { store, context: WriteContext::local().clone() };
 
         context.block_on(async {
             match selection {

@@ -4,8 +4,9 @@ use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job::JobDetails;
 use jobq_daemon::api::jobs::lookup::job_id;
 use jobq_daemon::api::jobs::waits::Suspension;
-use jobq_hosting::{OptionsByType, options_by_type};
+use jobq_hosting::with_deployments;
 use jobq_queue::{Id, Job, Relatives, Status, Timestamp};
+use jobq_worker::JobTypes;
 
 use super::list;
 use crate::context::Context;
@@ -37,9 +38,9 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let id = job_id(&*store, &args.id).await?;
         let (job, details) = JobDetails::read(&*store, &id).await?;
         let suspension = Suspension::read(&*store, &id).await?;
-        let options = options_by_type(&*store, [&*job.job_type].into(), &settings).await?;
+        let job_types = with_deployments(&*store, [&*job.job_type].into(), &settings).await?;
         output::one_coloured(context.format(), &details, || {
-            render_text(&job, &options, &details, suspension.as_ref(), store.now())
+            render_text(&job, &job_types, &details, suspension.as_ref(), store.now())
         })?;
         Ok(Code::Ok)
     })
@@ -47,12 +48,12 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 
 fn render_text(
     job: &Job,
-    options: &OptionsByType,
+    job_types: &JobTypes,
     details: &JobDetails,
     suspension: Option<&Suspension>,
     now: Timestamp,
 ) -> String {
-    let mut sections = vec![fields(job, options, details, suspension, now)];
+    let mut sections = vec![fields(job, job_types, details, suspension, now)];
     if !details.attempts_log.is_empty() {
         sections.push(render::attempts(&run::without_suspensions(details)));
     }
@@ -74,7 +75,7 @@ fn render_text(
 /// Formats the job's fields, one per line. Fields that don't apply to the job are left out.
 fn fields(
     job: &Job,
-    options: &OptionsByType,
+    job_types: &JobTypes,
     details: &JobDetails,
     suspension: Option<&Suspension>,
     now: Timestamp,
@@ -100,15 +101,15 @@ fn fields(
     {
         line("progress", &bar(*percent, message));
     }
-    line("attempts", &list::attempts(job, options));
+    line("attempts", &list::attempts(job, job_types));
     if job.crashes.is_suspect() && !job.status.is_terminal() {
         line("suspect", &format!("it was running during {} crashes of a daemon or worker", job.crashes.0));
     }
     line("priority", &job.priority.to_string());
     if let Some(own) = job.timeout {
         line("timeout", &format!("{} (set on the job)", jobq_duration::format(own)));
-    } else if let Some(options) = options.get(&job.job_type) {
-        line("timeout", &jobq_duration::format(options.limits.timeout));
+    } else {
+        line("timeout", &jobq_duration::format(job_types.resolve(&job.job_type).options.limits.timeout));
     }
 
     let is_blocked = job.waits_for_parents();

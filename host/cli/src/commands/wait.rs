@@ -116,7 +116,7 @@ pub(crate) async fn await_end(
         if first.status == Status::Pending {
             watch.wait = Suspension::read(store, &first.id).await?;
             let running = daemons::running(store).await?;
-            watch.service = Service::of(daemons::report_name(&first.job_type, &running, settings), &running);
+            watch.service = Service::of(&settings.resolve(&first.job_type), &running);
         }
         // A timeout or Ctrl-C takes effect only here, after one more read, so that a job that ended just in time isn't
         // reported as unfinished.

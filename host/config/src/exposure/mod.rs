@@ -128,7 +128,7 @@ impl Exposure {
 
 fn grants(settings: &Settings) -> Vec<Grant> {
     let mut grants = Vec::new();
-    for (job_type, options) in &settings.worker.job_types.by_type {
+    for (job_type, options) in settings.worker.job_types.tables() {
         for dir in &options.grants.dirs {
             grants.push(Grant {
                 job_type: job_type.clone(),

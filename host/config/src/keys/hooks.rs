@@ -79,7 +79,7 @@ fn read_one(
     section.key("type", kind::job_type(), &mut job_type);
 
     let (url, needed) = url?;
-    let grants = &job_types.of(job_type.as_str()).grants.http;
+    let grants = &job_types.resolve(job_type.as_str()).options.grants.http;
     // The grants of a rejected type may be incomplete, and its problem must not spread to the whole file.
     let are_grants_known = !rejected.contains(&Scope::Type(job_type.to_string()));
     if are_grants_known && !grants.iter().any(|grant| grant.includes(&needed)) {

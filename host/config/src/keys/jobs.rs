@@ -62,7 +62,7 @@ const START_WITHIN: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration
 /// The result of reading all `[jobs.NAME]` tables.
 #[derive(Debug, Default)]
 pub(crate) struct Jobs {
-    pub(crate) by_type: BTreeMap<JobType, Arc<JobTypeOptions>>,
+    pub(crate) by_type: BTreeMap<JobType, JobTypeOptions>,
     pub(crate) sources: BTreeMap<String, TypeOptions>,
     pub(crate) ceilings: BTreeMap<TypePattern, Ceiling>,
     /// How the plugins of each pattern are loaded, by its prefix.
@@ -150,7 +150,6 @@ impl Jobs {
         self.secrets.extend(secrets);
         self.secrets.extend(headers);
         let source = TypeOptions { file, metering: options.limits.metering(), unknown_imports, pin, variables };
-        let options = Arc::new(options);
         if let Ok(job_type) = JobType::parse(pattern.as_str()) {
             if !is_external {
                 self.sources.insert(entry.key.clone(), source);
@@ -158,7 +157,7 @@ impl Jobs {
             self.by_type.insert(job_type, options);
         } else if let Some(prefix) = pattern.prefix() {
             self.prefixes.insert(prefix.to_owned(), source);
-            self.ceilings.insert(pattern, Ceiling { options, allows_wasm: true, ..bounds });
+            self.ceilings.insert(pattern, Ceiling { options: Arc::new(options), allows_wasm: true, ..bounds });
         }
     }
 }

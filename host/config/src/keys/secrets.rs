@@ -65,6 +65,7 @@ impl SecretSource {
         Self { plan: Some(plan.to_owned()), ..self }
     }
 
+    /// Returns the file that holds the secret, unless it comes from a variable.
     pub fn file(&self) -> Option<&Path> {
         if let Store::File(file) = &self.from { Some(file) } else { None }
     }
@@ -313,7 +314,8 @@ impl SecretSource {
         Ok(value)
     }
 
-    pub(crate) fn problem(&self, what: &str, expected: impl Into<String>) -> Problem {
+    /// Returns a problem that says `what` is wrong with the secret, and points to where it is configured.
+    pub fn problem(&self, what: &str, expected: impl Into<String>) -> Problem {
         let (owner, scope) = match &self.plan {
             Some(plan) => (format!("the plan `{plan}`"), Scope::Daemon),
             None => (format!("`{}`", self.job_type), Scope::Type(self.job_type.to_string())),

@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
-use jobq_config::{check, keys, schema};
+use jobq_config::{check, keys};
 use serde_json::{Value, json};
 
+use super::schema::expanded_schema;
 use super::{check_text, environment};
 
 const FILE: &str = "[queue]\ndatabase = 'file.db'\n[worker]\nconcurrency = 3\n";
@@ -25,9 +26,9 @@ fn each_layer_overrides_the_one_below() {
 fn the_key_of_a_type_overrides_a_default_set_by_a_variable() {
     let text = "[jobs.a]\ntimeout = '5s'\n[jobs.b]\n";
     let rules = check_text(text, &[("JOBQ_DEFAULTS__TIMEOUT", "7s")]).unwrap().worker.job_types;
-    assert_eq!(rules.of("a").limits.timeout.as_secs(), 5);
-    assert_eq!(rules.of("b").limits.timeout.as_secs(), 7);
-    assert_eq!(rules.of("dropped").limits.timeout.as_secs(), 7);
+    assert_eq!(rules.resolve("a").options.limits.timeout.as_secs(), 5);
+    assert_eq!(rules.resolve("b").options.limits.timeout.as_secs(), 7);
+    assert_eq!(rules.resolve("dropped").options.limits.timeout.as_secs(), 7);
 }
 
 #[test]
@@ -108,7 +109,7 @@ fn toml_of(value: &Value) -> String {
 
 /// Returns a key's schema and its default. A key in an inline table takes its default from the table's default.
 fn described(key: &str) -> (Value, Value) {
-    let schema = schema();
+    let schema = expanded_schema();
     let mut parts = key.split('.');
     let mut table = &schema["properties"][parts.next().unwrap()];
     if let Some(named) = table["patternProperties"].as_object() {
@@ -174,7 +175,7 @@ fn every_default_can_be_changed_for_one_type() {
         let (schema, default) = described(&format!("defaults.{key}"));
         let value = another_value(&schema, &default);
         let after = check_text(text, &[(&variable, &value)]).unwrap_or_else(|error| panic!("{error}"));
-        assert_eq!(before.worker.job_types.default, after.worker.job_types.default, "{key}");
-        assert_ne!(before.worker.job_types.of("NAME"), after.worker.job_types.of("NAME"), "{key} = {value}");
+        assert_eq!(before.worker.job_types.defaults(), after.worker.job_types.defaults(), "{key}");
+        assert_ne!(before.resolve("NAME").options, after.resolve("NAME").options, "{key} = {value}");
     }
 }

@@ -11,10 +11,10 @@ use jobq_worker::{JobTypeOptions, ServedTypes, auto_concurrency};
 /// Renders one line per setting. For a job type, only the settings that differ from the defaults are shown.
 pub(super) fn render(settings: &Settings) -> String {
     let mut lines = general(settings);
-    let default = &settings.worker.job_types.default;
+    let default = settings.worker.job_types.defaults();
     let _ = writeln!(lines, "\n[defaults]");
     lines.extend(rule(default).iter().map(|line| format!("{line}\n")));
-    for (name, own) in &settings.worker.job_types.by_type {
+    for (name, own) in settings.worker.job_types.tables() {
         let _ = match settings.plugins.types.get(name.as_str()) {
             Some(source) => {
                 let file = source.file.as_deref().unwrap_or("by name");
@@ -33,7 +33,7 @@ pub(super) fn render(settings: &Settings) -> String {
         lines.extend(grants(own).iter().map(|line| format!("{line}\n")));
         lines.extend(own.command.program_setting().map(|_| format!("{:?}\n", own.command)));
     }
-    for (name, plan) in settings.worker.job_types.plans.iter() {
+    for (name, plan) in settings.worker.job_types.plans() {
         let _ = writeln!(lines, "\n[plans.{name}]\nwasm = {}\nmax_types = {}", plan.allows_wasm, plan.max_types);
         let common = rule(default);
         lines.extend(rule(&plan.options).iter().filter(|line| !common.contains(line)).map(|line| format!("{line}\n")));

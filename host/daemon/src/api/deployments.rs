@@ -1,6 +1,6 @@
 //! Deployments as JSON.
 
-use jobq_hosting::CodeLanguage;
+use jobq_hosting::{CodeLanguage, settings_of};
 use jobq_queue::{DeployedVersion, Deployment};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -67,8 +67,8 @@ pub struct DeploymentObject {
     pub code_sha256: String,
     /// The size of the code.
     pub code_bytes: u64,
-    /// The settings as they were deployed.
-    pub settings: Map<String, Value>,
+    /// The settings as they were deployed; `null` if what is stored isn't a JSON object.
+    pub settings: Option<Map<String, Value>>,
     /// The names of the secrets. Their values can't be read.
     pub secrets: Vec<String>,
     /// When it was deployed.
@@ -84,7 +84,7 @@ impl From<Deployment> for DeploymentObject {
             language: CodeLanguage::of_extension(&spec.extension),
             code_sha256: spec.code_digest.to_string(),
             code_bytes: code_len,
-            settings: serde_json::from_str(&spec.settings).unwrap_or_default(),
+            settings: settings_of(&spec).ok(),
             secrets: spec.secret_names,
             deployed_at: Instant(deployed_at),
             deployed_by,

@@ -75,7 +75,7 @@ impl Failure {
     }
 
     /// Returns `message; hint`, or only the message if there is no hint.
-    pub(crate) fn in_one_line(&self) -> String {
+    pub fn in_one_line(&self) -> String {
         match &self.hint {
             Some(hint) => format!("{}; {hint}", self.message),
             None => self.message.clone(),

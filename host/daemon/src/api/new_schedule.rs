@@ -139,7 +139,7 @@ pub(crate) async fn put(
     if settings.worker.schedules.iter().flatten().any(|configured| configured.name == name) {
         return Err(refused(&name, ScheduleRefusal::FromSettings, None).into());
     }
-    let quota = match settings.worker.job_types.ceiling_of(&spec.job_type) {
+    let quota = match settings.resolve(&spec.job_type).ceiling() {
         Some((pattern, ceiling)) => Some(PatternQuota { pattern, max: ceiling.max_schedules }),
         None if types.is_none() => None,
         None => TypePattern::parse(&spec.job_type)

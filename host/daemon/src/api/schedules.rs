@@ -151,7 +151,7 @@ pub async fn run_now(
     let plan = Plan::of(&schedule.spec)
         .map_err(|error| Failure::new(Code::Conflict, format!("schedule `{name}` cannot be used: {error}")))?;
     refuse_suspended(plan.job_type().as_str(), settings).map_err(Failure::from)?;
-    let priority = settings.worker.job_types.of(plan.job_type().as_str()).priority;
+    let priority = settings.resolve(plan.job_type().as_str()).options.priority;
     let jobs = vec![plan.job(Due::In(Duration::ZERO), priority)];
     disk_reserve::measure_and_check(store, &jobs, settings).await?;
     let result = store.enqueue(context, jobs).await?.pop();

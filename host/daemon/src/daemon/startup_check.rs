@@ -13,7 +13,6 @@ use jobq_sandbox::plugins::{Registry, State};
 use jobq_worker::ServedTypes;
 use tokio::sync::watch;
 
-use crate::api::fleet::external::is_external;
 use crate::server::Startup;
 
 /// How often the check is repeated for changes that the registry doesn't announce, such as a pause.
@@ -93,7 +92,7 @@ async fn obstacles(store: &dyn Store, registry: &Registry, deployments: &Loader)
             continue;
         }
         let reason = match state {
-            _ if settings.worker.job_types.of(&job_type).is_out_of_service => "has a problem in its settings",
+            _ if settings.resolve(&job_type).options.is_out_of_service => "has a problem in its settings",
             State::Compiling | State::Serving => {
                 obstacles.push(Obstacle::Loading);
                 continue;
@@ -115,8 +114,7 @@ fn unserved(settings: &Settings, registry: &Registry) -> Vec<(String, State)> {
     let mut unserved = Vec::new();
     if let ServedTypes::Only(listed) = &settings.worker.types {
         for name in listed.iter().filter(|name| name.prefix().is_none()).map(ToString::to_string) {
-            let is_deployable = settings.worker.job_types.ceiling_of(&name).is_some();
-            if !entries.contains_key(&name) && !is_deployable {
+            if !entries.contains_key(&name) && !settings.resolve(&name).handler(registry).may_be_served() {
                 unserved.push((name, State::Missing));
             }
         }
@@ -126,6 +124,6 @@ fn unserved(settings: &Settings, registry: &Registry) -> Vec<(String, State)> {
             unserved.push((name, entry.state));
         }
     }
-    unserved.retain(|(name, _)| !is_external(name, settings));
+    unserved.retain(|(name, _)| !settings.resolve(name).options.is_external);
     unserved
 }

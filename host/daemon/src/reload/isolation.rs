@@ -2,7 +2,6 @@
 //! has none.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use jobq_config::{AccessToken, Problem, Scope, Settings};
 use jobq_queue::{JobType, Remedy, SettingsProblem, TypePattern};
@@ -58,8 +57,8 @@ pub(super) fn isolate(
     for job_type in rejected.keys().filter_map(|name| JobType::parse(name).ok()) {
         let name = job_type.as_str();
         match last_good {
-            Some(LastGood { settings: old, served, .. }) if old.names(name) || served.contains(name) => {
-                copy_options(settings, old, &job_type);
+            Some(LastGood { settings: old, served, .. }) if old.resolve(name).has_table() || served.contains(name) => {
+                settings.worker.job_types.copy_table(&job_type, &old.worker.job_types);
                 match old.plugins.types.get(name) {
                     Some(source) => settings.plugins.types.insert(name.to_owned(), source.clone()),
                     None => settings.plugins.types.remove(name),
@@ -74,28 +73,19 @@ pub(super) fn isolate(
 fn isolate_pattern(settings: &mut Settings, pattern: &TypePattern, old: Option<&Settings>) {
     let Some(prefix) = pattern.prefix() else { return };
     if let Some(old) = old
-        && let Some(ceiling) = old.worker.job_types.ceilings.get(pattern)
+        && let Some((_, ceiling)) = old.worker.job_types.patterns().find(|(other, _)| *other == pattern)
         && let Some(source) = old.plugins.prefixes.get(prefix)
     {
-        Arc::make_mut(&mut settings.worker.job_types.ceilings).insert(pattern.clone(), ceiling.clone());
+        settings.worker.job_types.set_pattern(pattern.clone(), ceiling.clone());
         settings.plugins.prefixes.insert(prefix.to_owned(), source.clone());
     } else {
         take_out_of_service(settings, pattern);
     }
 }
 
-/// Gives a type the limits and grants that it has in `old`, but leaves its plugin file as it is.
-pub(super) fn copy_options(settings: &mut Settings, old: &Settings, job_type: &JobType) {
-    let by_type = &mut settings.worker.job_types.by_type;
-    match old.worker.job_types.by_type.get(job_type) {
-        Some(options) => by_type.insert(job_type.clone(), options.clone()),
-        None => by_type.remove(job_type),
-    };
-}
-
 /// The type keeps its valid parts, so that its jobs can still be enqueued.
 fn take_out_of_service(settings: &mut Settings, name: &TypePattern) {
-    if let Some(options) = settings.table_mut(name) {
+    if let Some(options) = settings.worker.job_types.table_mut(name) {
         options.is_out_of_service = true;
         options.grants = Grants::default();
     }
@@ -104,8 +94,7 @@ fn take_out_of_service(settings: &mut Settings, name: &TypePattern) {
 /// Returns one report for each of the `rejected` types. `settings` are those that result from [`isolate`].
 pub(super) fn reports(settings: &Settings, rejected: &BTreeMap<String, Vec<Problem>>) -> Vec<SettingsProblem> {
     let report = |(name, problems): (&String, &Vec<Problem>)| {
-        let is_out_of_service =
-            settings.worker.job_types.of(name).is_out_of_service || TypePattern::parse(name).is_err();
+        let is_out_of_service = settings.resolve(name).options.is_out_of_service || TypePattern::parse(name).is_err();
         let effect = if is_out_of_service { "is out of service" } else { "keeps its previous settings" };
         let message = format!("type `{name}` {effect}: {}", summary(problems));
         SettingsProblem { remedy: Remedy::Fix, job_type: Some(name.clone()), message }

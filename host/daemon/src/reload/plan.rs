@@ -123,9 +123,10 @@ fn why_not_automatically(new: &Settings, last_good: LastGood<'_>, is_empty: bool
 /// Finds a served type whose table is replaced in `new` by one with a similar name. Returns both names.
 fn misspelt_type(new: &Settings, last_good: LastGood<'_>) -> Option<(String, String)> {
     let current = last_good.settings;
-    let is_dropped = |name: &&String| current.names(name) && !new.names(name);
+    let is_dropped = |name: &&String| current.resolve(name).has_table() && !new.resolve(name).has_table();
     let mut dropped = last_good.served.iter().filter(is_dropped);
-    let added: Vec<&str> = new.plugins.types.keys().map(String::as_str).filter(|name| !current.names(name)).collect();
+    let added: Vec<&str> =
+        new.plugins.types.keys().map(String::as_str).filter(|name| !current.resolve(name).has_table()).collect();
     // Only a single new table is considered, because comparing many with many would take quadratic time.
     let [typo] = added[..] else { return None };
     let name = dropped.find(|name| suggest::closest(typo, [name.as_str()]).is_some())?;
@@ -135,7 +136,7 @@ fn misspelt_type(new: &Settings, last_good: LastGood<'_>) -> Option<(String, Str
 /// Returns the types that are held if a daemon keeps `current` instead of `saved`: those that differ, and those in
 /// `rejected`.
 fn held_without(saved: &Settings, current: &Settings, mut rejected: BTreeSet<String>) -> Held {
-    if saved.worker.job_types.default != current.worker.job_types.default {
+    if saved.worker.job_types.defaults() != current.worker.job_types.defaults() {
         return Held::All;
     }
     rejected.extend(current.changed_types(saved).iter().map(ToString::to_string));

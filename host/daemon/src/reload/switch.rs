@@ -13,8 +13,8 @@ pub(super) fn postponed(in_effect: &Settings, accepted: &Settings, upgrades: &BT
     let mut postponed = in_effect.changed_types(accepted);
     postponed.retain(|job_type| {
         let name = job_type.as_str();
-        let old = in_effect.worker.job_types.of(name);
-        let new = accepted.worker.job_types.of(name);
+        let old = in_effect.resolve(name).options;
+        let new = accepted.resolve(name).options;
         let concerns_plugin = old.grants != new.grants || old.command != new.command;
         concerns_plugin && upgrades.contains(name)
     });

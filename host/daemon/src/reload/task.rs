@@ -14,7 +14,7 @@ use tokio::sync::{Notify, mpsc, oneshot};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::files::{Files, Writing};
-use super::isolation::{self, LastGood};
+use super::isolation::LastGood;
 use super::plan::{self, Held, Plan, Trigger};
 use super::saved::Saved;
 use super::settling::DEBOUNCE;
@@ -268,7 +268,7 @@ impl Reloader {
     async fn apply(&mut self) {
         let mut settings = self.accepted.clone();
         for job_type in &self.postponed {
-            isolation::copy_options(&mut settings, &self.in_effect, job_type);
+            settings.worker.job_types.copy_table(job_type, &self.in_effect.worker.job_types);
         }
 
         let has_new_limits = has_new_limits(&self.in_effect, &settings);
@@ -311,7 +311,7 @@ impl Reloader {
         let max_memory = self.started_with.max_memory();
         let mut approvals = Vec::new();
         for (job_type, candidate) in candidates {
-            let options = self.accepted.worker.job_types.of(&job_type);
+            let options = self.accepted.resolve(&job_type).options;
             let objection = if self.held.includes(&job_type) || options.is_out_of_service {
                 Some("the type's saved settings aren't in effect, and `jobq status` shows why")
             } else if options.limits.memory > max_memory {
@@ -361,8 +361,8 @@ fn admit_grants(plan: Plan, exposure: &mut Exposure) -> Plan {
 
 /// Returns whether `new` gives any type other queue-wide limits than `old` did.
 fn has_new_limits(old: &Settings, new: &Settings) -> bool {
-    new.worker.job_types.by_type.iter().any(|(name, options)| {
-        let before = old.worker.job_types.of(name.as_str());
+    new.worker.job_types.tables().any(|(name, options)| {
+        let before = old.resolve(name.as_str()).options;
         before.is_out_of_service || before.queue_limits != options.queue_limits
     })
 }

@@ -4,16 +4,15 @@ use std::sync::Arc;
 
 use jobq_config::Settings;
 use jobq_hosting::{Loader, TenantAdmin};
-use jobq_queue::{Counts, Overview, Status, Store, StoreError, TenantName, WriteContext};
+use jobq_queue::{Counts, Overview, Status, Store, StoreError, TenantName, TypePattern, WriteContext};
 use jobq_sandbox::plugins::Registry;
-use jobq_worker::{DeploymentGate, ExternalWorkers, Failures, Health};
+use jobq_worker::{Backlog, DeploymentGate, ExternalWorkers, Failures, Health};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::cached::Cached;
 use super::change_notifier::ChangeNotifier;
 use super::feed::Feed;
-use super::limits::backlog::Backlog;
 use super::limits::capacity::Capacity;
 use super::limits::unsent::Unsent;
 use crate::api::jobs::authorize::owners;
@@ -70,7 +69,7 @@ pub(super) struct App {
     /// Limits the memory of responses that clients haven't read yet.
     pub(super) unsent: Unsent,
     /// Enforces `max_pending`.
-    pub(super) backlog: Backlog,
+    pub(super) backlog: Arc<Backlog>,
     /// The events that `/v1/events` streams.
     pub(super) feed: Arc<Feed>,
     pub(super) failures: Failures,
@@ -100,7 +99,7 @@ impl App {
             dead: Cached::default(),
             capacity: Capacity::default(),
             unsent: Unsent::default(),
-            backlog: Backlog::default(),
+            backlog: Backlog::new(TypePattern::any()),
             feed: Arc::default(),
             failures,
             health,
@@ -133,9 +132,9 @@ impl App {
         self.counts.get(async move { reads.counts().await }).await
     }
 
-    /// Returns the store and the current retry policies, for requests that retry, cancel or delete jobs.
+    /// Returns the store, for requests that retry, cancel or delete jobs.
     pub(super) fn queue(&self, context: WriteContext) -> Queue {
-        Queue { store: self.store.clone(), context, policies: Arc::new(self.settings().worker.job_types.policies()) }
+        Queue { store: self.store.clone(), context }
     }
 
     /// Returns the tenants of the queue, under the current settings.

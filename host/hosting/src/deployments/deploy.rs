@@ -11,7 +11,7 @@ use jobq_queue::{
     PluginSource, TypePattern, WriteContext,
 };
 use jobq_sandbox::{Kind, Limits, Plugin, SandboxOptions};
-use jobq_worker::{DeploymentLoader as _, JobTypeOptions};
+use jobq_worker::{HandlerSource, JobTypeOptions};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
@@ -20,6 +20,7 @@ use super::code::{Code, DraftCode};
 use super::error::DeployError;
 use super::loader::{Loader, Purpose, Resolved, ceiling};
 use super::secrets::{Opened, SecretValues};
+use super::type_options::settings_of;
 
 /// How often a request starts over because another one has deployed the same type.
 const MAX_TRIES: usize = 10;
@@ -152,7 +153,7 @@ impl Loader {
         let bytes = self.stored_code(&deployment).await?;
         Ok(Draft {
             code: DraftCode::Given { extension: deployment.spec.extension.clone(), bytes },
-            settings: Some(settings_of(&deployment.spec)),
+            settings: Some(settings_of(&deployment.spec)?),
             secrets: DraftSecrets::Of(deployment.spec),
         })
     }
@@ -201,7 +202,11 @@ impl Loader {
         if !sealed_secrets.is_empty() && self.keys.problem(&*self.store, &settings).await?.is_some() {
             return Err(DeployError::WrongSecretKey);
         }
-        let type_settings = draft.settings.clone().or_else(|| before.map(settings_of)).unwrap_or_default();
+        let type_settings = match (&draft.settings, before) {
+            (Some(given), _) => given.clone(),
+            (None, Some(before)) => settings_of(before)?,
+            (None, None) => Map::new(),
+        };
         let spec = spec_of(type_settings, code, secrets.names(), sealed_secrets);
 
         let mut resolved = Resolved::of(job_type, &spec, &settings)?;
@@ -233,9 +238,11 @@ impl Loader {
         let mut names: BTreeSet<String> = waiting.into_iter().chain(paused).collect();
 
         let settings = self.settings.load_full();
-        let is_under_ceiling =
-            |name: &str| settings.worker.job_types.ceiling_of(name).is_some_and(|(it, _)| it == *pattern);
-        names.retain(|name| name != new.as_str() && is_under_ceiling(name) && !self.has_file(name));
+        names.retain(|name| {
+            let resolved = settings.resolve(name);
+            let is_under_pattern = resolved.ceiling().is_some_and(|(own, _)| own == *pattern);
+            name != new.as_str() && is_under_pattern && resolved.handler(&*self.registry) == HandlerSource::Deployment
+        });
         if !names.is_empty() {
             for deployed in self.store.deployed_types(pattern.clone()).await? {
                 names.remove(deployed.job_type.as_str());
@@ -249,7 +256,8 @@ impl Loader {
         running.retain(|daemon| daemon.is_running(self.store.now()));
         let is_file =
             |report: &PluginReport| report.job_type == job_type.as_str() && report.source != PluginSource::Deployment;
-        if self.has_file(job_type.as_str()) || running.iter().flat_map(|daemon| &daemon.plugins).any(is_file) {
+        let handler = self.settings.load().resolve(job_type.as_str()).handler(&*self.registry);
+        if handler.is_declared() || running.iter().flat_map(|daemon| &daemon.plugins).any(is_file) {
             return Err(DeployError::FromFile(job_type.clone()));
         }
         Ok(())
@@ -351,10 +359,6 @@ fn spec_of(
     }
 }
 
-fn settings_of(spec: &DeploymentSpec) -> Map<String, Value> {
-    serde_json::from_str(&spec.settings).unwrap_or_default()
-}
-
 /// Names what differs between two versions.
 fn changes(old: Option<&DeploymentSpec>, new: &DeploymentSpec, has_same_secret: impl Fn(&str) -> bool) -> Vec<String> {
     let mut changes = Vec::new();
@@ -362,8 +366,9 @@ fn changes(old: Option<&DeploymentSpec>, new: &DeploymentSpec, has_same_secret: 
         changes.push("code".to_owned());
     }
 
-    let old_settings = old.map(settings_of).unwrap_or_default();
-    let new_settings = settings_of(new);
+    // If the old settings can't be read, every new one is a change.
+    let old_settings = old.and_then(|old| settings_of(old).ok()).unwrap_or_default();
+    let new_settings = settings_of(new).unwrap_or_default();
     let keys: BTreeSet<&String> = old_settings.keys().chain(new_settings.keys()).collect();
     for key in keys.into_iter().filter(|key| old_settings.get(*key) != new_settings.get(*key)) {
         changes.push(format!("settings.{key}"));

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
 use bytesize::ByteSize;
-use jobq_config::{DeployedSettings, Settings};
+use jobq_config::Settings;
 use jobq_queue::{Deployment, DeploymentSpec, JobType, Store, Tenant, TypePattern};
 use jobq_sandbox::plugins::{Registry, TypeOptions, Upload, UploadLoader, Version};
 use jobq_sandbox::{Sandbox, UnknownImports, Variables};
@@ -19,7 +19,8 @@ use super::error::DeployError;
 use super::language::CodeLanguage;
 use super::secret_keys::SecretKeys;
 use super::secrets::{Opened, SecretValues};
-use crate::ceiling::{Excess, ceiling_of_tenant, defaults_under, lower_to_ceiling, resolve_self};
+use super::type_options::DeployedOptions;
+use crate::ceiling::Excess;
 
 /// Checks, stores and loads the deployments of one daemon.
 pub struct Loader {
@@ -27,7 +28,7 @@ pub struct Loader {
     pub(super) keys: SecretKeys,
     pub(super) settings: ArcSwap<Settings>,
     pub(super) sandbox: Arc<Sandbox>,
-    registry: Arc<Registry>,
+    pub(super) registry: Arc<Registry>,
     uploads: UploadLoader,
     loaded: Mutex<LoadedHandlers>,
     /// The loads of types that have due jobs.
@@ -57,15 +58,21 @@ impl Lane {
     }
 
     async fn run<T>(&self, pattern: &TypePattern, load: impl Future<Output = T>) -> T {
-        let new_share = || Arc::new(Semaphore::new(self.share));
-        let own = self.by_pattern.lock().entry(pattern.clone()).or_insert_with(new_share).clone();
+        let own = self.share_of(pattern);
         let _own = own.acquire().await;
         let _any = self.all.acquire().await;
         load.await
     }
+
+    fn share_of(&self, pattern: &TypePattern) -> Arc<Semaphore> {
+        let mut by_pattern = self.by_pattern.lock();
+        // Tenants come and go, so only the semaphores that a load is using are kept.
+        by_pattern.retain(|_, share| Arc::strong_count(share) > 1);
+        by_pattern.entry(pattern.clone()).or_insert_with(|| Arc::new(Semaphore::new(self.share))).clone()
+    }
 }
 
-/// A deployment's options under its ceiling.
+/// A deployment that the settings allow.
 pub(super) struct Resolved {
     pattern: TypePattern,
     tenant: Option<Arc<Tenant>>,
@@ -78,18 +85,18 @@ pub(super) struct Resolved {
 }
 
 /// Returns the ceiling under which `job_type` can be deployed.
-pub(super) fn ceiling<'s>(
-    job_type: &JobType,
-    settings: &'s Settings,
-) -> Result<(TypePattern, &'s Ceiling), DeployError> {
-    if settings.names(job_type.as_str()) {
+pub(super) fn ceiling<'a>(
+    job_type: &'a JobType,
+    settings: &'a Settings,
+) -> Result<(TypePattern, &'a Ceiling), DeployError> {
+    let resolved = settings.resolve(job_type.as_str());
+    if resolved.has_table() {
         return Err(DeployError::FromFile(job_type.clone()));
     }
-    if let Some(suspension) = settings.worker.job_types.suspension_of(job_type.as_str()) {
+    if let Some(suspension) = resolved.suspension() {
         return Err(DeployError::Suspended(suspension));
     }
-    let found = settings.worker.job_types.ceiling_of(job_type.as_str());
-    let (pattern, ceiling) = found.ok_or_else(|| DeployError::NoCeiling(job_type.clone()))?;
+    let (pattern, ceiling) = resolved.ceiling().ok_or_else(|| DeployError::NoCeiling(job_type.clone()))?;
     if ceiling.options.is_out_of_service {
         return Err(DeployError::OutOfService(pattern));
     }
@@ -97,39 +104,15 @@ pub(super) fn ceiling<'s>(
 }
 
 impl Resolved {
-    /// Applies the settings of `spec` to its type's ceiling. The result has no secrets.
-    ///
-    /// An invalid key is an error even in a stored deployment, because the code must not run without its settings.
+    /// Checks that `spec` may be deployed, and applies its settings to its type's ceiling. The result has no secrets.
     pub(super) fn of(job_type: &JobType, spec: &DeploymentSpec, settings: &Settings) -> Result<Self, DeployError> {
-        let name = job_type.as_str();
-        let source = settings.plugins.source(name, String::new());
-        let unknown_imports = source.options.unknown_imports;
-
-        let job_types = &settings.worker.job_types;
-        let tenant = job_types.tenant_of(name);
+        let tenant = settings.resolve(job_type.as_str()).tenant();
         let (pattern, ceiling) = ceiling(job_type, settings)?;
         if !ceiling.allows_wasm && CodeLanguage::of_extension(&spec.extension) == CodeLanguage::Wasm {
             return Err(DeployError::NoWasm);
         }
-        let ceiling = match &tenant {
-            Some(tenant) => &ceiling_of_tenant(&ceiling.options, &tenant.name),
-            None => &*ceiling.options,
-        };
-
-        let json = serde_json::from_str(&spec.settings)
-            .map_err(|_| DeployError::Invalid("`settings` must be an object".to_owned()))?;
-        let read = DeployedSettings::read(&json, name, defaults_under(ceiling, &job_types.default), unknown_imports);
-        let DeployedSettings { mut options, unknown_imports, reserved_key, problems, conflicts } = read;
-        if let Some(key) = reserved_key {
-            return Err(DeployError::Reserved(key));
-        }
-        if let Some(problem) = problems.into_iter().next() {
-            return Err(DeployError::Invalid(problem));
-        }
-        if let Some(tenant) = &tenant {
-            resolve_self(&mut options, &tenant.name);
-        }
-        let excesses = lower_to_ceiling(&mut options, ceiling);
+        let DeployedOptions { options, unknown_imports, excesses, conflicts } =
+            DeployedOptions::read(job_type, spec, settings)?;
         Ok(Self { pattern, tenant, options, unknown_imports, excesses, conflicts })
     }
 
@@ -270,10 +253,6 @@ impl Loader {
 
 #[async_trait]
 impl DeploymentLoader for Loader {
-    fn has_file(&self, job_type: &str) -> bool {
-        self.registry.has_file(job_type)
-    }
-
     async fn load(&self, deployment: &Deployment) -> Result<LoadedDeployment, LoadFailure> {
         self.load_for_jobs(deployment).await.map_err(|error| match error {
             DeployError::Store(error) => LoadFailure::Store(error),

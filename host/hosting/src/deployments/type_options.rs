@@ -1,40 +1,96 @@
-//! Finds the options that a type's jobs run with, in order to show them.
+//! Turns the settings that were deployed with a type into its options.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::collections::BTreeSet;
 
-use jobq_config::Settings;
-use jobq_queue::{JobType, Store, StoreError};
-use jobq_worker::JobTypeOptions;
+use jobq_config::{DeployedSettings, Settings};
+use jobq_queue::{DeploymentSpec, JobType, Store, StoreError};
+use jobq_sandbox::UnknownImports;
+use jobq_sandbox::plugins::PluginTypes;
+use jobq_worker::{JobTypeOptions, JobTypes, Owner};
+use serde_json::{Map, Value};
 
-use super::loader::Resolved;
+use super::error::DeployError;
+use crate::ceiling::{Excess, ceiling_of_tenant, defaults_under, lower_to_ceiling, resolve_self};
 
-/// The options of job types, by name.
-pub type OptionsByType = BTreeMap<String, Arc<JobTypeOptions>>;
+/// A deployment's options, without its secrets.
+pub(super) struct DeployedOptions {
+    pub(super) options: JobTypeOptions,
+    pub(super) unknown_imports: UnknownImports,
+    /// What had to be lowered to the ceiling.
+    pub(super) excesses: Vec<Excess>,
+    /// The values that don't fit together, which tightening a ceiling can cause.
+    pub(super) conflicts: Vec<String>,
+}
 
-/// Returns the options of each type in `names`: those of its newest deployment, or else those in `settings`. A deployed
-/// type that can't run under `settings`, such as that of a suspended tenant, is left out.
+impl DeployedOptions {
+    /// Reads the settings of `spec`, and lowers them to the ceiling of its type if that has one.
+    ///
+    /// An invalid key is an error even in a stored deployment, because the code must not run without its settings.
+    pub(super) fn read(job_type: &JobType, spec: &DeploymentSpec, settings: &Settings) -> Result<Self, DeployError> {
+        let name = job_type.as_str();
+        let resolved = settings.resolve(name);
+        let ceiling = match &resolved.owner {
+            Owner::Operator => None,
+            Owner::Pattern(_, ceiling) => Some(JobTypeOptions::clone(&ceiling.options)),
+            Owner::Tenant(tenant, plan) => Some(ceiling_of_tenant(&plan.options, &tenant.name)),
+        };
+        let defaults = settings.worker.job_types.defaults();
+        let inherited = defaults_under(ceiling.as_ref().unwrap_or(defaults), defaults);
+        let unknown_imports = settings.plugins.source(name, String::new()).options.unknown_imports;
+
+        let read = DeployedSettings::read(&settings_of(spec)?, name, inherited, unknown_imports);
+        let DeployedSettings { mut options, unknown_imports, reserved_key, problems, conflicts } = read;
+        if let Some(key) = reserved_key {
+            return Err(DeployError::Reserved(key));
+        }
+        if let Some(problem) = problems.into_iter().next() {
+            return Err(DeployError::Invalid(problem));
+        }
+
+        if let Some(tenant) = resolved.tenant() {
+            resolve_self(&mut options, &tenant.name);
+        }
+        let excesses = match &ceiling {
+            Some(ceiling) => lower_to_ceiling(&mut options, ceiling),
+            None => Vec::new(),
+        };
+        Ok(Self { options, unknown_imports, excesses, conflicts })
+    }
+}
+
+/// Returns the settings that were deployed with `spec`.
+///
+/// # Errors
+///
+/// Fails if the stored text isn't a JSON object, which only a write from outside jobq can cause.
+pub fn settings_of(spec: &DeploymentSpec) -> Result<Map<String, Value>, DeployError> {
+    serde_json::from_str(&spec.settings).map_err(|_| {
+        DeployError::Invalid(
+            "the stored settings aren't a JSON object; deploy the type again with `settings`".to_owned(),
+        )
+    })
+}
+
+/// Returns the catalogue of `settings`, with the newest deployment of each type in `names` that has one.
 ///
 /// # Errors
 ///
 /// Fails if the store fails.
-pub async fn options_by_type(
+pub async fn with_deployments(
     store: &dyn Store,
     names: BTreeSet<&str>,
     settings: &Settings,
-) -> Result<OptionsByType, StoreError> {
-    let mut found = OptionsByType::new();
+) -> Result<JobTypes, StoreError> {
+    let files = PluginTypes::read(&settings.plugins);
+    let mut job_types = settings.worker.job_types.clone();
     for name in names {
-        if let Ok(job_type) = JobType::parse(name)
-            && !settings.names(name)
+        if !settings.resolve(name).handler(&files).is_declared()
+            && let Ok(job_type) = JobType::parse(name)
             && let Some(newest) = store.deployments(job_type.clone()).await?.first()
+            && let Ok(deployed) = DeployedOptions::read(&job_type, &newest.spec, settings)
         {
-            if let Ok(resolved) = Resolved::of(&job_type, &newest.spec, settings) {
-                found.insert(name.to_owned(), Arc::new(resolved.options));
-            }
-        } else {
-            found.insert(name.to_owned(), settings.worker.job_types.of(name).clone());
+            job_types.set_deployment(job_type, deployed.options);
         }
     }
-    Ok(found)
+    Ok(job_types)
 }

@@ -1,6 +1,5 @@
 //! [`Admin`] for both databases.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -11,7 +10,7 @@ use crate::ops::lifecycle::{cancel, edit, retry};
 use crate::sql::Tx;
 use crate::{
     Admin, BulkResult, Cancelled, Cascade, Deleted, DropSteps, Edit, Edited, Id, JobRef, Pause, PauseScope, Payload,
-    Retried, RetryPolicies, Status, StoreError, WriteContext,
+    Retried, Status, StoreError, WriteContext,
 };
 
 #[async_trait]
@@ -21,40 +20,32 @@ impl<E: Engine> Admin for E {
         self.write_for(context, BatchOrder::First, async move |tx| cancel::one(tx, &id, cascade).await).await
     }
 
-    async fn retry(
-        &self,
-        context: &WriteContext,
-        id: &Id,
-        policies: Arc<RetryPolicies>,
-        steps: DropSteps,
-    ) -> Result<Retried, StoreError> {
+    async fn retry(&self, context: &WriteContext, id: &Id, steps: DropSteps) -> Result<Retried, StoreError> {
         let id = id.clone();
-        self.write_for(context, BatchOrder::First, async move |tx| retry::one(tx, &id, &policies, &steps).await).await
+        self.write_for(context, BatchOrder::First, async move |tx| retry::one(tx, &id, &steps).await).await
     }
 
     async fn retry_each(
         &self,
         context: &WriteContext,
         ids: Vec<Id>,
-        policies: Arc<RetryPolicies>,
         steps: DropSteps,
     ) -> Result<Vec<Retried>, StoreError> {
         let order = BatchOrder::to_change(ids.len());
-        self.write_for(context, order, async move |tx| retry::each(tx, &ids, &policies, &steps).await).await
+        self.write_for(context, order, async move |tx| retry::each(tx, &ids, &steps).await).await
     }
 
     async fn retry_with(
         &self,
         context: &WriteContext,
         id: &Id,
-        policies: Arc<RetryPolicies>,
         steps: DropSteps,
         payload: Payload,
     ) -> Result<Retried, StoreError> {
         let id = id.clone();
         let edit = Edit { payload: Some(payload), ..Edit::default() };
         self.write_for(context, BatchOrder::First, async move |tx| {
-            let retried = retry::one(tx, &id, &policies, &steps).await?;
+            let retried = retry::one(tx, &id, &steps).await?;
             if matches!(retried, Retried::From(_)) {
                 edit::edit(tx, &id, &edit).await?;
             }
@@ -84,11 +75,10 @@ impl<E: Engine> Admin for E {
         context: &WriteContext,
         jobs: Vec<JobRef>,
         from: Vec<Status>,
-        policies: Arc<RetryPolicies>,
         steps: DropSteps,
     ) -> Result<BulkResult, StoreError> {
         let order = BatchOrder::to_change(jobs.len());
-        self.write_for(context, order, async move |tx| retry::many(tx, &jobs, &from, &policies, &steps).await).await
+        self.write_for(context, order, async move |tx| retry::many(tx, &jobs, &from, &steps).await).await
     }
 
     async fn delete_many(

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::{JobType, NextTry, Outcome, Status, Timestamp, TypePattern};
+use crate::{NextTry, Outcome, Status, Timestamp};
 
 /// Exponential backoff. The delay before the next attempt is `min(max, base * 2^(attempts - 1))`, plus or minus a
 /// random fraction of up to `jitter`.
@@ -148,7 +148,7 @@ impl RetryPolicy {
     pub fn after_failure(&self, outcome: Outcome, tries: Tries<'_>, asked: Option<Duration>, chance: f64) -> Next {
         let outcome_policy = self.by_outcome.get(&outcome).copied().unwrap_or_default();
         let count_with_outcome = tries.count_with_outcome(outcome);
-        let is_at_job_limit = tries.attempt >= tries.max_attempts.unwrap_or(self.max_attempts);
+        let is_at_job_limit = tries.attempt == self.limit(tries.max_attempts, tries.attempt);
         let is_at_outcome_limit = outcome_policy.max_attempts.is_some_and(|max| count_with_outcome >= max);
         // Data from earlier jobs occupies memory, and collecting it uses fuel. A retry gets a fresh instance.
         let may_fit_when_fresh = tries.warm && matches!(outcome, Outcome::OutOfMemory | Outcome::OutOfFuel);
@@ -167,34 +167,18 @@ impl RetryPolicy {
         Next::Retry(delay)
     }
 
-    /// Returns the job's own attempt limit after a manual retry, which always allows at least one more attempt.
-    pub fn limit_for_retry(&self, attempts: u32, own: Option<u32>) -> Option<u32> {
-        let one_more = attempts.saturating_add(1);
-        match own {
-            Some(max) => Some(max.max(one_more)),
-            None if self.max_attempts >= one_more => None,
-            None => Some(one_more),
-        }
+    /// Returns how many attempts a job has, as seen from the one numbered `attempt`: its `own` limit, or else the
+    /// type's. A manual retry can start an attempt beyond the limit, which is then the last.
+    pub fn limit(&self, own: Option<u32>, attempt: u32) -> u32 {
+        own.unwrap_or(self.max_attempts).max(attempt)
     }
 }
 
-/// The policy of every job type, for manual retries.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct RetryPolicies {
-    /// The policy for types that are neither in `by_type` nor match one of `by_pattern`.
-    pub default: RetryPolicy,
-    /// Policies by job type.
-    pub by_type: BTreeMap<JobType, RetryPolicy>,
-    /// Policies by pattern. The longest pattern that matches a type applies.
-    pub by_pattern: BTreeMap<TypePattern, RetryPolicy>,
-}
-
-impl RetryPolicies {
-    /// The policy of `job_type`, which may be any text that another process stored.
-    pub fn of(&self, job_type: &str) -> &RetryPolicy {
-        let of_pattern = || TypePattern::longest_in(&self.by_pattern, job_type).map(|(_, policy)| policy);
-        self.by_type.get(job_type).or_else(of_pattern).unwrap_or(&self.default)
-    }
+/// Returns a job's `own` limit of attempts after a manual retry, which allows at least one more than it has used.
+///
+/// A job without a limit of its own gets none, so that its type's limit continues to apply.
+pub fn limit_after_retry(own: Option<u32>, attempts: u32) -> Option<u32> {
+    own.map(|limit| limit.max(attempts.saturating_add(1)))
 }
 
 /// Why an attempt is lost.

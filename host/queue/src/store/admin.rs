@@ -1,13 +1,12 @@
 //! The operations that operators use to change jobs and pause job types.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 
 use crate::{
-    BulkResult, Cancelled, Deleted, DropSteps, Edit, Edited, Id, JobRef, Pause, PauseScope, Payload, Retried,
-    RetryPolicies, Status, StoreError, WriteContext,
+    BulkResult, Cancelled, Deleted, DropSteps, Edit, Edited, Id, JobRef, Pause, PauseScope, Payload, Retried, Status,
+    StoreError, WriteContext,
 };
 
 /// The jobs that are cancelled together with a job. The same applies to each of them in turn. A job that another
@@ -47,16 +46,10 @@ pub trait Admin: Send + Sync + 'static {
 
     /// Makes a failed, dead or cancelled job pending and due now, with at least one attempt left.
     ///
-    /// `policies` supplies the attempt limit for jobs without their own. `steps` are deleted in the same transaction.
+    /// `steps` are deleted in the same transaction.
     /// A failed step, or a wait that found a job dead or cancelled, may be
     /// [reopened](crate::policy::rerun::is_reopened).
-    async fn retry(
-        &self,
-        context: &WriteContext,
-        id: &Id,
-        policies: Arc<RetryPolicies>,
-        steps: DropSteps,
-    ) -> Result<Retried, StoreError>;
+    async fn retry(&self, context: &WriteContext, id: &Id, steps: DropSteps) -> Result<Retried, StoreError>;
 
     /// Like [`retry`](Self::retry), for several jobs in one transaction. If `ids` has both a parent and its child, the
     /// child therefore can't start before the parent has been retried.
@@ -66,7 +59,6 @@ pub trait Admin: Send + Sync + 'static {
         &self,
         context: &WriteContext,
         ids: Vec<Id>,
-        policies: Arc<RetryPolicies>,
         steps: DropSteps,
     ) -> Result<Vec<Retried>, StoreError>;
 
@@ -75,7 +67,6 @@ pub trait Admin: Send + Sync + 'static {
         &self,
         context: &WriteContext,
         id: &Id,
-        policies: Arc<RetryPolicies>,
         steps: DropSteps,
         payload: Payload,
     ) -> Result<Retried, StoreError>;
@@ -99,7 +90,6 @@ pub trait Admin: Send + Sync + 'static {
         context: &WriteContext,
         jobs: Vec<JobRef>,
         from: Vec<Status>,
-        policies: Arc<RetryPolicies>,
         steps: DropSteps,
     ) -> Result<BulkResult, StoreError>;
 

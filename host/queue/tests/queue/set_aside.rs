@@ -11,7 +11,7 @@ use jobq_queue::{
 };
 
 use crate::model::backend::{self, Application};
-use crate::store::{DAY, EXPIRED, HOUR, Queue, claim, failure, job, keyed, policies, receipt};
+use crate::store::{DAY, EXPIRED, HOUR, Queue, claim, failure, job, keyed, receipt};
 
 /// What a trigger does, on SQLite and on PostgreSQL.
 type Fault = (&'static str, &'static str);
@@ -248,7 +248,7 @@ async fn a_change_that_was_not_made_is_not_reported_as_made() {
         it.cure().await;
         store.fail(WriteContext::local(), receipt(&it.claim_all().await[0]), failure(Next::Retry(HOUR))).await.unwrap();
         it.poison(fault).await;
-        results.push(store.retry(WriteContext::local(), &id, policies(), DropSteps::default()).await.map(drop));
+        results.push(store.retry(WriteContext::local(), &id, DropSteps::default()).await.map(drop));
         results.push(store.enqueue(WriteContext::local(), replace()).await.map(drop));
         assert!(results.iter().all(|result| matches!(result, Err(StoreError::Refused(_)))), "{fault:?}: {results:?}");
     }
@@ -340,8 +340,7 @@ async fn a_bulk_change_that_it_fails_names_it() {
         it.poison(fault).await;
         let cancelled =
             store.cancel_many(WriteContext::local(), jobs.clone(), vec![Status::Failed], Cascade::Awaited).await;
-        let retried =
-            store.retry_many(WriteContext::local(), jobs, vec![Status::Failed], policies(), DropSteps::None).await;
+        let retried = store.retry_many(WriteContext::local(), jobs, vec![Status::Failed], DropSteps::None).await;
         for error in [cancelled.unwrap_err(), retried.unwrap_err()] {
             assert!(error.to_string().contains("job bad: "), "{fault:?}: {error}");
         }

@@ -98,7 +98,7 @@ impl<'a> Invocation<'a> {
             job_type: job.job_type.to_string(),
             payload,
             attempt: job.attempt,
-            max_attempts: self.type_options.max_attempts(job.max_attempts),
+            max_attempts: self.type_options.policy.limit(job.max_attempts, job.attempt),
             enqueued_at: job.created_at.into(),
             scheduled_at: job.scheduled_at.into(),
             trace_parent: job.trace_parent.as_ref().map(ToString::to_string),

@@ -120,7 +120,7 @@ impl Outbox {
 
     /// Checks that a type which matches a pattern is deployed, and reserves room for one job of it.
     async fn reserve_room(&self, job_type: &JobType) -> Result<(), FollowUpError> {
-        if self.job_types.ceiling_of(job_type.as_str()).is_none() {
+        if self.job_types.resolve(job_type.as_str()).ceiling().is_none() {
             return Ok(());
         }
         // The jobs that a step has committed are counted in the queue.

@@ -33,11 +33,12 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, source: Source, hand
     let _turn = SuspectTurn::begin_if_suspect(&pool, &job).await;
     let mut slot = Slot::new(&pool, &job);
     let lease = LeaseGuard::new(&pool, &job);
+    let is_deployed = matches!(source, Source::Deployed(_));
     let Some(Resolved { handler, job_types }) = source.resolve(&pool, &job.job_type).await else {
         drop(slot);
         return record::unclaim(&pool, vec![job.lease.clone()]).await;
     };
-    let type_options = job_types.of(job.job_type.as_str());
+    let type_options = job_types.resolve(job.job_type.as_str()).options;
     match lease.admit(type_options, &handle) {
         Admission::Start => slot.start_timing(),
         Admission::LeaseLost => return,
@@ -63,7 +64,7 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, source: Source, hand
     // 3. Run the handler, and free the slot.
     let invocation = Invocation::new(&pool, &job_types, job, &*handler, type_options, &handle);
     let (mut outcome, mut receipt) = invocation.run(&handle).await;
-    if job_types.deployed.is_none() {
+    if !is_deployed {
         outcome.offer_worker(job.job_type.as_str());
     }
     let follow_ups = invocation.finish(&outcome, &mut receipt).await;

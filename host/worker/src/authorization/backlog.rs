@@ -22,7 +22,7 @@ pub fn backlog_limit(caller: &Caller, job: &NewJob, facts: &Facts, job_types: &J
     if is_bounded && !facts.is_in_step {
         return None;
     }
-    Some(job_types.of(guest.job_type.as_str()).follow_ups.max_pending)
+    Some(job_types.resolve(guest.job_type.as_str()).options.follow_ups.max_pending)
 }
 
 impl JobTypes {
@@ -32,23 +32,23 @@ impl JobTypes {
     /// generations.
     fn is_recursive(&self, job_type: &str) -> bool {
         // Which types a wildcard stands for isn't known here, so assume that each of them can be on a cycle.
-        if self.ceiling_of(job_type).is_some() {
+        if self.resolve(job_type).ceiling().is_some() {
             return true;
         }
-        let of_ceilings = self.all_ceilings().flat_map(|ceiling| &ceiling.options.grants.enqueue);
-        let of_types = self.by_type.values().flat_map(|options| &options.grants.enqueue);
+        let of_ceilings = self.ceilings().flat_map(|ceiling| &ceiling.options.grants.enqueue);
+        let of_types = self.tables().flat_map(|(_, options)| &options.grants.enqueue);
         let open: BTreeSet<&str> =
             of_ceilings.chain(of_types.filter(|name| name.ends_with('*'))).map(String::as_str).collect();
         let is_open =
             |name: &&str| open.contains(name) || TypePattern::wildcards_of(name).any(|it| open.contains(it.as_str()));
-        let on_cycles: Vec<&str> = self.by_type.keys().map(|name| name.as_str()).filter(is_open).collect();
+        let on_cycles: Vec<&str> = self.tables().map(|(name, _)| name.as_str()).filter(is_open).collect();
 
         // Start with all types, and repeatedly drop those that no remaining type may enqueue. The types that are left
         // are on a cycle or reachable from one.
-        let mut types: BTreeSet<&str> = self.by_type.keys().map(|name| name.as_str()).collect();
+        let mut types: BTreeSet<&str> = self.tables().map(|(name, _)| name.as_str()).collect();
         loop {
-            let enqueued =
-                types.iter().filter_map(|name| self.by_type.get(*name)).flat_map(|options| &options.grants.enqueue);
+            let remaining = self.tables().filter(|(name, _)| types.contains(name.as_str()));
+            let enqueued = remaining.flat_map(|(_, options)| &options.grants.enqueue);
             let enqueued: BTreeSet<&str> = enqueued.map(String::as_str).chain(on_cycles.iter().copied()).collect();
             if enqueued == types {
                 return types.contains(job_type);
@@ -60,20 +60,18 @@ impl JobTypes {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use jobq_queue::JobType;
 
     use super::*;
+    use crate::JobTypeOptions;
 
     #[test]
     fn types_on_and_below_a_cycle_are_recursive() {
         let mut types = JobTypes::default();
-        for (from, to) in
-            [("entry", "ping"), ("ping", "pong"), ("pong", "ping"), ("pong", "leaf"), ("a", "b"), ("b", "c")]
-        {
-            let options = types.by_type.entry(JobType::parse(from).unwrap()).or_default();
-            Arc::make_mut(options).grants.enqueue.insert(to.to_owned());
+        for (from, to) in [("entry", "ping"), ("ping", "pong"), ("pong", "ping leaf"), ("a", "b"), ("b", "c")] {
+            let mut options = JobTypeOptions::default();
+            options.grants.enqueue = to.split(' ').map(str::to_owned).collect();
+            types.set_table(JobType::parse(from).unwrap(), options);
         }
         let recursive = ["entry", "ping", "pong", "leaf", "a", "b", "c"].map(|name| types.is_recursive(name));
         assert_eq!(recursive, [false, true, true, true, false, false, false]);

@@ -75,7 +75,7 @@ impl Caller {
         match self {
             Self::CommandLine | Self::NativeHandler => false,
             Self::Client(token) | Self::Worker(token) => token.types.is_some(),
-            Self::Guest(guest) => job_types.ceiling_of(guest.job_type.as_str()).is_some(),
+            Self::Guest(guest) => job_types.resolve(guest.job_type.as_str()).ceiling().is_some(),
         }
     }
 
@@ -97,11 +97,11 @@ impl Caller {
                 Err(Denial::TypeOfToken { token: token.name.clone(), job_type: name.to_owned() })
             }
             Self::Guest(guest) => {
-                let granted = &job_types.of(guest.job_type.as_str()).grants.enqueue;
+                let granted = &job_types.resolve(guest.job_type.as_str()).options.grants.enqueue;
                 if granted.contains(name) || TypePattern::wildcards_of(name).any(|pattern| granted.contains(&pattern)) {
                     return Ok(());
                 }
-                if job_types.ceiling_of(guest.job_type.as_str()).is_some() {
+                if job_types.resolve(guest.job_type.as_str()).ceiling().is_some() {
                     return Err(Denial::NotInCeiling { guest: guest.job_type.clone(), job_type: name.to_owned() });
                 }
                 Err(Denial::not_granted(&guest.job_type, granted, name))

@@ -34,7 +34,7 @@ pub fn authorize(caller: &Caller, job: &NewJob, facts: &Facts, job_types: &JobTy
     caller.check_type(job.job_type.as_str(), job_types)?;
     // An attempt's follow-ups are accepted and wait, because refusing them would fail the attempt.
     if matches!(caller, Caller::Client(_) | Caller::CommandLine)
-        && let Some(suspension) = job_types.suspension_of(job.job_type.as_str())
+        && let Some(suspension) = job_types.resolve(job.job_type.as_str()).suspension()
     {
         return Err(Denial::Suspended(suspension));
     }
@@ -62,7 +62,7 @@ pub fn check_ceiling(
     max_attempts: Option<u32>,
     job_types: &JobTypes,
 ) -> Result<(), Denial> {
-    let Some((pattern, ceiling)) = job_types.ceiling_of(job_type) else { return Ok(()) };
+    let Some((pattern, ceiling)) = job_types.resolve(job_type).ceiling() else { return Ok(()) };
     if !caller.is_bound_by_ceiling(job_types) {
         return Ok(());
     }
@@ -92,8 +92,8 @@ fn check_totals(rights: &Rights, job: &NewJob, earlier: &Totals) -> Result<(), D
 /// Checks the priority and attempts of a follow-up. The values configured for the follow-up's own type are always
 /// allowed.
 fn check_options(guest: &JobType, job: &NewJob, job_types: &JobTypes) -> Result<(), Denial> {
-    let limits = job_types.of(guest.as_str()).follow_ups;
-    let own = job_types.of(job.job_type.as_str());
+    let limits = job_types.resolve(guest.as_str()).options.follow_ups;
+    let own = job_types.resolve(job.job_type.as_str()).options;
     let max_priority = limits.max_priority.max(own.priority);
     if job.priority > max_priority {
         return Err(Denial::over_limit(format!("priority {}", job.priority), "max_priority", max_priority, guest));
@@ -118,7 +118,7 @@ fn check_room(
     // Follow-ups may use the reserve, so that accepted work can finish. Only the last of it is kept for results and
     // deletions, because a handler could otherwise make the disk too full to recover.
     if let Some(disk) = &facts.disk
-        && disk.free < last_reserve(job_types.of(guest.as_str()).limits.disk_reserve, disk)
+        && disk.free < last_reserve(job_types.resolve(guest.as_str()).options.limits.disk_reserve, disk)
     {
         return Err(Denial::DiskFull);
     }

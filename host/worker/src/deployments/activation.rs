@@ -18,7 +18,7 @@ use crate::maintenance::repeated_error::RepeatedError;
 use crate::retry::RetryPause;
 use crate::state::PoolState;
 use crate::telemetry::headline::headline;
-use crate::{DeploymentLoader, WorkerOptions};
+use crate::{DeploymentLoader, HandlerSource, WorkerOptions};
 
 /// The shortest pause between two polls, which is what an idle type may have to wait while the queue is busy.
 const MIN_PAUSE: Duration = Duration::from_millis(25);
@@ -154,7 +154,8 @@ impl Activation {
                 Active::Serving(serving) => &serving.basis,
                 Active::Unusable(obstacle) => &obstacle.basis,
             };
-            if !basis.is_current(&job_types, &job_type) || self.loader.has_file(job_type.as_str()) {
+            let handler = job_types.resolve(job_type.as_str()).handler(&*self.pool.handlers);
+            if !basis.is_current(&job_types, &job_type) || handler == HandlerSource::File {
                 outdated.insert(job_type);
             }
         }
@@ -182,8 +183,11 @@ impl Activation {
         let mut due = BTreeMap::new();
         for job_type in &waiting.due {
             let name = job_type.as_str();
-            let Some((pattern, _)) = options.job_types.ceiling_of(name) else { continue };
-            if options.runs(name) && !self.loader.has_file(name) {
+            let resolved = options.job_types.resolve(name);
+            if resolved.handler(&*self.pool.handlers) == HandlerSource::Deployment
+                && options.runs(name)
+                && let Some((pattern, _)) = resolved.ceiling()
+            {
                 due.insert(job_type.clone(), pattern);
             }
         }

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
 use super::serving::{Basis, Serving};
-use crate::{ServedTypes, WorkerOptions};
+use crate::WorkerOptions;
 
 /// The result of loading a type.
 #[derive(Clone)]
@@ -187,22 +187,12 @@ impl DeployedTypes {
         let state = self.state.lock();
         let mut reports = BTreeMap::new();
 
-        for (pattern, ceiling) in options.job_types.ceilings.iter() {
-            let served = match &options.types {
-                ServedTypes::All => [pattern.clone()].into_iter().collect(),
-                ServedTypes::Only(types) => types.intersection(&[pattern.clone()].into_iter().collect()),
-            };
-            for name in served.iter().map(ToString::to_string) {
-                let mut report = idle(&name);
-                if ceiling.options.is_out_of_service {
-                    report.state = PluginState::Held;
-                }
-                reports.insert(name, report);
+        for name in options.served_patterns() {
+            let mut report = idle(&name);
+            if name != TenantName::SELF && options.job_types.resolve(&name).options.is_out_of_service {
+                report.state = PluginState::Held;
             }
-        }
-
-        if !options.job_types.plans.is_empty() && options.types.includes("*") {
-            reports.insert(TenantName::SELF.to_owned(), idle(TenantName::SELF));
+            reports.insert(name, report);
         }
 
         for (job_type, (active, since)) in &state.types {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use jobq_queue::{JobType, StoreError};
 use thiserror::Error;
 
-use super::backlog::Room;
 use crate::authorization::{Denial, DiskSpace};
+use crate::backlog::Room;
 use crate::state::PoolState;
 
 /// A pool's view of the deployed types, for code that enqueues or deploys. Cheap to clone.
@@ -30,18 +30,15 @@ impl DeploymentGate {
         self.0.follow_ups.disk(&*self.0.store).await
     }
 
-    /// Returns whether a deployment or a plugin file exists for `job_type`.
+    /// Returns whether `job_type` exists: it has a table in the settings, a plugin file or a deployment.
     ///
     /// # Errors
     ///
     /// Fails if the store does.
-    pub async fn has_handler(&self, job_type: &JobType) -> Result<bool, StoreError> {
+    pub async fn is_known(&self, job_type: &JobType) -> Result<bool, StoreError> {
         let pool = &self.0;
-        let has_file = match pool.handlers.deployment_loader() {
-            Some(loader) => loader.has_file(job_type.as_str()),
-            None => pool.handlers.current(job_type.as_str()).is_some(),
-        };
-        if has_file || pool.deployed.serving(job_type.as_str()).is_some() {
+        let handler = pool.job_types.load().resolve(job_type.as_str()).handler(&*pool.handlers);
+        if handler.is_declared() || pool.deployed.serving(job_type.as_str()).is_some() {
             return Ok(true);
         }
         Ok(!pool.store.deployed_versions(job_type.clone()).await?.is_empty())
@@ -54,8 +51,8 @@ impl DeploymentGate {
     ///
     /// Returns [`Denial::NotDeployed`], or the store's error.
     pub async fn require_handler(&self, job_type: &JobType) -> Result<(), GateError> {
-        let has_ceiling = self.0.job_types.load().ceiling_of(job_type.as_str()).is_some();
-        if has_ceiling && !self.has_handler(job_type).await? {
+        let has_ceiling = self.0.job_types.load().resolve(job_type.as_str()).ceiling().is_some();
+        if has_ceiling && !self.is_known(job_type).await? {
             return Err(Denial::NotDeployed(job_type.clone()).into());
         }
         Ok(())
@@ -70,8 +67,8 @@ impl DeploymentGate {
     pub async fn reserve(&self, name: &str, jobs: u64) -> Result<Option<Room>, GateError> {
         let pool = &self.0;
         let job_types = pool.job_types.load_full();
-        let Some((pattern, ceiling)) = job_types.ceiling_of(name) else { return Ok(None) };
-        match pool.backlogs.reserve(&*pool.store, &pattern, jobs, ceiling.max_pending).await? {
+        let Some((pattern, ceiling)) = job_types.resolve(name).ceiling() else { return Ok(None) };
+        match pool.backlogs.of(&pattern).reserve(&*pool.store, jobs, ceiling.max_pending).await? {
             Some(room) => Ok(Some(room)),
             None => Err(Denial::PatternFull { pattern, max: ceiling.max_pending }.into()),
         }

@@ -17,8 +17,8 @@ pub(super) async fn postpone_held_back(
 ) -> Result<(), StoreError> {
     let mut quotas = BTreeMap::new();
     for job_type in &waiting.due {
-        if let Some(tenant) = job_types.tenant_of(job_type.as_str()) {
-            quotas.insert(tenant.name.clone(), job_types.of(job_type.as_str()).queue_limits.total);
+        if let Some(tenant) = job_types.resolve(job_type.as_str()).tenant() {
+            quotas.insert(tenant.name.clone(), job_types.resolve(job_type.as_str()).options.queue_limits.total);
         }
     }
     let gates = store.tenant_gates(quotas).await?;

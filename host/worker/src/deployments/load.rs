@@ -22,7 +22,7 @@ pub(super) async fn load(
 ) -> Result<Active, StoreError> {
     // The options are read before the loader reads its own, so a reload in between leaves the result outdated.
     let job_types = pool.job_types.load_full();
-    let tenant = job_types.tenant_of(job_type.as_str());
+    let tenant = job_types.resolve(job_type.as_str()).tenant();
     let deployments = pool.store.deployments(job_type.clone()).await?;
     let newest = deployments.first();
     let basis = Basis { newest: newest.map(|newest| newest.version.digest), job_types, tenant };

@@ -6,7 +6,6 @@
 
 pub(crate) mod activation;
 pub(crate) mod active;
-pub(crate) mod backlog;
 pub(crate) mod gate;
 mod held_back;
 mod load;

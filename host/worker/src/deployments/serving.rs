@@ -37,7 +37,7 @@ pub(crate) struct Basis {
 impl Basis {
     /// Returns whether the pool's options, which are now `job_types`, and the tenant of `job_type` are still the same.
     pub(crate) fn is_current(&self, job_types: &Arc<JobTypes>, job_type: &JobType) -> bool {
-        Arc::ptr_eq(&self.job_types, job_types) && self.tenant == job_types.tenant_of(job_type.as_str())
+        Arc::ptr_eq(&self.job_types, job_types) && self.tenant == job_types.resolve(job_type.as_str()).tenant()
     }
 }
 
@@ -52,14 +52,15 @@ struct Check {
 impl Serving {
     pub(super) fn new(version: &DeployedVersion, loaded: LoadedDeployment, basis: Basis) -> Self {
         let DeployedVersion { job_type, digest, .. } = version.clone();
-        let deployed = Some((job_type.clone(), Arc::new(loaded.options)));
-        let job_types = Arc::new(JobTypes { deployed, ..JobTypes::clone(&basis.job_types) });
+        let mut job_types = JobTypes::clone(&basis.job_types);
+        job_types.set_deployment(job_type.clone(), loaded.options);
+        let job_types = Arc::new(job_types);
         let handler = Arc::new(Plugin { sandbox: loaded.sandbox, version: loaded.version, digest });
         Self { job_type, digest, handler, job_types, basis, attempts: AtomicU64::new(0), last_check: Mutex::default() }
     }
 
     pub(crate) fn options(&self) -> &Arc<JobTypeOptions> {
-        self.job_types.of(self.job_type.as_str())
+        self.job_types.resolve(self.job_type.as_str()).options
     }
 
     /// Returns whether this is still the type's newest version.

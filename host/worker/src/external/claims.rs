@@ -219,7 +219,8 @@ impl ExternalClaims {
         let want = |job_type: &JobType| Want { job_type: job_type.clone(), slots: wanted.limit, ahead: 0 };
         let options = self.options.borrow().clone();
         let job_types = &options.job_types;
-        let in_service = wanted.types.iter().filter(|job_type| !job_types.of(job_type.as_str()).is_out_of_service);
+        let in_service =
+            wanted.types.iter().filter(|job_type| !job_types.resolve(job_type.as_str()).options.is_out_of_service);
         let wants: Vec<Want> = in_service.map(want).collect();
         let asked_for = wants.len();
         let claim = Claim {
@@ -288,7 +289,7 @@ async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims, H
     for (mut claimed, state) in jobs.into_iter().zip(states) {
         // A lease that is already over belongs to a job that was cancelled right after the claim.
         let LeaseState::Held(held) = state else { continue };
-        if claimed.is_expired(job_types.of(claimed.job_type.as_str()).start_within) {
+        if claimed.is_expired(job_types.resolve(claimed.job_type.as_str()).options.start_within) {
             record::expire(&pool, &claimed).await;
             continue;
         }
@@ -296,7 +297,7 @@ async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims, H
         match std::mem::replace(&mut claimed.payload, Ok(String::new())) {
             Ok(payload) => granted.jobs.push(ExternalJob {
                 payload,
-                max_attempts: type_options.max_attempts(claimed.max_attempts),
+                max_attempts: type_options.policy.limit(claimed.max_attempts, claimed.attempt),
                 timeout: type_options.timeout(claimed.timeout),
                 held: *held,
                 claimed,
@@ -327,7 +328,7 @@ mod tests {
         let invoice = JobType::parse("invoice").unwrap();
         let mut options = WorkerOptions::default();
         let external = JobTypeOptions { is_external: true, ..JobTypeOptions::default() };
-        options.job_types.by_type.insert(invoice.clone(), Arc::new(external));
+        options.job_types.set_table(invoice.clone(), external);
         let store = Arc::new(MemoryStore::new());
         let (dispatcher, _inbox) = mpsc::unbounded_channel();
         let handlers = Arc::new(NativeHandlers::new());

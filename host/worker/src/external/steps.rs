@@ -43,6 +43,14 @@ pub(super) enum Obstacle {
     Store(#[from] StoreError),
 }
 
+/// The attempt that a request is about, and who makes the request.
+#[derive(Clone, Copy)]
+struct Request<'a> {
+    context: &'a WriteContext,
+    lease: &'a Lease,
+    job: &'a HeldJob,
+}
+
 /// The calls that an external worker makes for its handler's steps. It can safely repeat any of them.
 ///
 /// `reached` lists the names of the steps and waits that the handler has reached in this attempt.
@@ -62,7 +70,7 @@ impl ExternalWorkers {
         reached: &[String],
     ) -> Result<StepState, StepRequestError> {
         let job = self.held_job(lease).await?;
-        let begun = self.try_begin(context, lease, &job, step, reached).await;
+        let begun = self.try_begin(Request { context, lease, job: &job }, step, reached).await;
         self.end_if_refused(context, lease, &job, begun, "step", step.name).await
     }
 
@@ -77,7 +85,7 @@ impl ExternalWorkers {
         reached: &[String],
     ) -> Result<(), StepRequestError> {
         let job = self.held_job(lease).await?;
-        let finished = self.try_finish(context, lease, &job, name, value, follow_ups, reached).await;
+        let finished = self.try_finish(Request { context, lease, job: &job }, name, value, follow_ups, reached).await;
         self.end_if_refused(context, lease, &job, finished, "step", name).await
     }
 
@@ -93,7 +101,8 @@ impl ExternalWorkers {
         tries: Option<u32>,
     ) -> Result<Option<StepFailure>, StepRequestError> {
         let job = self.held_job(lease).await?;
-        let failed = self.try_fail(context, lease, &job, name, failure.within_limits(), retry, tries).await;
+        let failed =
+            self.try_fail(Request { context, lease, job: &job }, name, failure.within_limits(), retry, tries).await;
         self.end_if_refused(context, lease, &job, failed, "step", name).await
     }
 
@@ -113,7 +122,7 @@ impl ExternalWorkers {
         reached: &[String],
     ) -> Result<bool, StepRequestError> {
         let job = self.held_job(lease).await?;
-        let patched = self.try_patched(context, lease, &job, id, parent, reached).await;
+        let patched = self.try_patched(Request { context, lease, job: &job }, id, parent, reached).await;
         self.end_if_refused(context, lease, &job, patched, "patch", id).await
     }
 
@@ -143,14 +152,8 @@ impl ExternalWorkers {
 }
 
 impl ExternalWorkers {
-    async fn try_begin(
-        &self,
-        context: &WriteContext,
-        lease: &Lease,
-        job: &HeldJob,
-        step: Begin<'_>,
-        reached: &[String],
-    ) -> Checked<StepState> {
+    async fn try_begin(&self, request: Request<'_>, step: Begin<'_>, reached: &[String]) -> Checked<StepState> {
+        let Request { lease, job, .. } = request;
         StepLimits::check_name(step.name)?;
         let mut earlier_tries = 0;
         if let Some(stored) = self.stored_step(job, step.name).await?.filter(|stored| !stored.record.is_wait()) {
@@ -167,7 +170,7 @@ impl ExternalWorkers {
         let records = self.step_records(job).await?;
         check_parent(&records, lease, step.parent)?;
         replay(&records, lease, reached).begin(step)?;
-        match self.write_begin(context, lease, job, &records, step.name, step.parent).await? {
+        match self.write_begin(request, &records, step.name, step.parent).await? {
             StepWrite::NotDue => Ok(StepState::Backoff),
             write => Ok(written(write).map(|()| StepState::Open { earlier_tries })?),
         }
@@ -175,14 +178,13 @@ impl ExternalWorkers {
 
     async fn try_finish(
         &self,
-        context: &WriteContext,
-        lease: &Lease,
-        job: &HeldJob,
+        request: Request<'_>,
         name: &str,
         value: String,
         follow_ups: Vec<NewJob>,
         reached: &[String],
     ) -> Checked<()> {
+        let Request { context, lease, job } = request;
         StepLimits::check_value(value.as_bytes())?;
         let records = self.step_records(job).await?;
         let is_repeated = records.iter().any(|step| step.name == name && step.is_settled());
@@ -206,14 +208,13 @@ impl ExternalWorkers {
 
     async fn try_fail(
         &self,
-        context: &WriteContext,
-        lease: &Lease,
-        job: &HeldJob,
+        request: Request<'_>,
         name: &str,
         failure: StepFailure,
         retry: StepRetry,
         tries: Option<u32>,
     ) -> Checked<Option<StepFailure>> {
+        let Request { context, lease, job } = request;
         let stored = self.stored_step(job, name).await?.ok_or(StepError::NotOpen)?;
         if !stored.record.is_open() {
             // The worker is repeating a request whose response was lost.
@@ -224,27 +225,26 @@ impl ExternalWorkers {
             };
         }
         let failed = FailedTry { retry, earlier_failures: stored.record.failures, limit: tries.or(job.max_attempts) };
-        let request = failed.request(lease, name, &failure, &JobTypeOptions::of_attempt(job));
-        written(self.pool.store.fail_step(context, request.clone()).await?)?;
-        self.pool.events.step_failed(&job.id, &job.job_type, &request);
-        Ok(if request.next == NextTry::Never { Some(failure) } else { None })
+        let fail = failed.request(lease, name, &failure, &JobTypeOptions::of_attempt(job));
+        written(self.pool.store.fail_step(context, fail.clone()).await?)?;
+        self.pool.events.step_failed(&job.id, &job.job_type, &fail);
+        Ok(if fail.next == NextTry::Never { Some(failure) } else { None })
     }
 
     async fn try_patched(
         &self,
-        context: &WriteContext,
-        lease: &Lease,
-        job: &HeldJob,
+        request: Request<'_>,
         id: &str,
         parent: Option<&str>,
         reached: &[String],
     ) -> Checked<bool> {
+        let Request { context, lease, job } = request;
         let marker = Replay::marker(id);
         StepLimits::check_name(&marker)?;
         let records = self.step_records(job).await?;
         let patch = replay(&records, lease, reached).patch(id, parent);
         if patch == Patch::New {
-            written(self.write_begin(context, lease, job, &records, &marker, Some(Replay::OPTIONAL)).await?)?;
+            written(self.write_begin(request, &records, &marker, Some(Replay::OPTIONAL)).await?)?;
             let value = b"true".to_vec();
             let finish =
                 StepFinish { lease: lease.clone(), name: marker, value, follow_ups: Vec::new(), holders: Vec::new() };
@@ -255,13 +255,12 @@ impl ExternalWorkers {
 
     async fn write_begin(
         &self,
-        context: &WriteContext,
-        lease: &Lease,
-        job: &HeldJob,
+        request: Request<'_>,
         records: &[StepRecord],
         name: &str,
         parent: Option<&str>,
     ) -> Checked<StepWrite> {
+        let Request { context, lease, job } = request;
         let begin = StepBegin {
             lease: lease.clone(),
             attempt: job.attempt,

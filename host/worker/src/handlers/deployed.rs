@@ -13,9 +13,6 @@ use crate::JobTypeOptions;
 /// Loads the handlers that are deployed to the queue. A pool calls it when a type has due jobs.
 #[async_trait]
 pub trait DeploymentLoader: Send + Sync + 'static {
-    /// Returns whether there is a plugin file for `job_type`. A deployment never serves such a type.
-    fn has_file(&self, job_type: &str) -> bool;
-
     /// Loads `deployment` under the current settings.
     ///
     /// # Errors

@@ -18,6 +18,7 @@ use jobq_sandbox::{AttemptHandle, AttemptReport, Call, Grants, Limits, Sandbox, 
 use tokio::sync::watch;
 
 use self::deployed::DeploymentLoader;
+use crate::PluginFiles;
 
 /// The handlers of all job types. The set can change while the pool runs.
 pub trait Handlers: Send + Sync + 'static {
@@ -26,6 +27,11 @@ pub trait Handlers: Send + Sync + 'static {
 
     /// Returns the handler for `job_type`. A running attempt keeps the handler that it started with.
     fn current(&self, job_type: &str) -> Option<Arc<dyn Handler>>;
+
+    /// Returns whether `job_type` has a handler here, even one that doesn't load. A deployment never serves such a type.
+    fn has_file(&self, job_type: &str) -> bool {
+        self.current(job_type).is_some()
+    }
 
     /// Returns a receiver that is notified whenever the results of the other methods may have changed.
     fn changes(&self) -> watch::Receiver<u64>;
@@ -36,6 +42,12 @@ pub trait Handlers: Send + Sync + 'static {
     /// Returns what loads the handlers that are deployed to the queue. By default, the pool runs none of them.
     fn deployment_loader(&self) -> Option<Arc<dyn DeploymentLoader>> {
         None
+    }
+}
+
+impl PluginFiles for dyn Handlers {
+    fn has_file(&self, job_type: &str) -> bool {
+        Handlers::has_file(self, job_type)
     }
 }
 
@@ -90,6 +102,10 @@ impl Handlers for PluginHandlers {
         let version = self.registry.current(job_type)?;
         let digest = Digest(version.digest());
         Some(Arc::new(Plugin { sandbox: self.sandbox.clone(), version, digest }))
+    }
+
+    fn has_file(&self, job_type: &str) -> bool {
+        self.registry.has_file(job_type)
     }
 
     fn changes(&self) -> watch::Receiver<u64> {

@@ -4,13 +4,14 @@
 //! stays, because its daemon may be restarting. Only a reload that takes a setting away removes it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use jobq_queue::{
     Daemon, JobType, Lifetime, PluginReport, PluginSource, Remedy, Schedule, ScheduleSpec, SettingsProblem, TypeLimits,
     TypePattern, TypeStates,
 };
 
-use crate::WorkerOptions;
+use crate::{HandlerSource, PluginFiles, WorkerOptions};
 
 /// What the queue holds.
 pub(crate) struct Stored {
@@ -19,12 +20,20 @@ pub(crate) struct Stored {
     pub(crate) lifetimes: BTreeMap<TypePattern, Lifetime>,
 }
 
+/// A daemon's settings, as it has announced them to the others.
+#[derive(Clone)]
+pub(crate) struct Announced {
+    pub(crate) options: Arc<WorkerOptions>,
+    /// The result of [`defined_limits`].
+    pub(crate) limits: BTreeMap<JobType, TypeLimits>,
+    pub(crate) report: Daemon,
+}
+
 /// A daemon among the others on its queue.
 pub(crate) struct Member<'a> {
-    pub(crate) report: &'a Daemon,
-    pub(crate) options: &'a WorkerOptions,
-    /// The options for which it last wrote, unless it has just started.
-    pub(crate) previous: Option<&'a WorkerOptions>,
+    pub(crate) own: &'a Announced,
+    /// The settings for which it last wrote, unless it has just started.
+    pub(crate) previous: Option<&'a Announced>,
     /// The other running daemons.
     pub(crate) others: &'a [Daemon],
 }
@@ -47,7 +56,7 @@ pub(crate) struct Plan {
 impl Member<'_> {
     pub(crate) fn plan(&self, stored: &Stored) -> Plan {
         let mut plan = Plan::default();
-        if let Some(specs) = &self.options.schedules {
+        if let Some(specs) = &self.own.options.schedules {
             self.plan_schedules(specs, &stored.schedules, &mut plan);
         }
         self.plan_limits(&stored.types, &mut plan);
@@ -69,7 +78,7 @@ impl Member<'_> {
             }
         }
 
-        let previous = self.previous.and_then(|options| options.schedules.as_deref()).unwrap_or_default();
+        let previous = self.previous.and_then(|previous| previous.options.schedules.as_deref()).unwrap_or_default();
         for name in unmatched.into_keys() {
             if self.others.iter().any(|daemon| daemon.schedules.contains(name)) {
                 continue;
@@ -87,9 +96,8 @@ impl Member<'_> {
 
     fn plan_limits(&self, stored: &TypeStates, plan: &mut Plan) {
         let stored_limits = |name: &str| stored.by_type.get(name).map(|state| state.limits).unwrap_or_default();
-        for job_type in limited_types(self.options) {
+        for (job_type, &limits) in &self.own.limits {
             let name = job_type.to_string();
-            let limits = self.options.job_types.of(&name).queue_limits;
             if limits == stored_limits(&name) {
                 continue;
             }
@@ -100,15 +108,15 @@ impl Member<'_> {
         }
 
         for (name, state) in &stored.by_type {
-            let is_defined = self.options.job_types.by_type.contains_key(name.as_str())
+            let is_defined = self.own.options.job_types.resolve(name).has_table()
+                || self.own.limits.contains_key(name.as_str())
                 || self.others.iter().any(|daemon| daemon.settings.limited_types.contains(name));
             if is_defined || state.limits.is_unlimited() {
                 continue;
             }
-            let dropped = self.previous.into_iter().flat_map(limited_types).find(|job_type| job_type.as_str() == name);
-            if let Some(job_type) = dropped {
+            if let Some(job_type) = self.dropped(name) {
                 plan.limits.push((job_type.clone(), TypeLimits::default()));
-            } else if served_types(self.report).any(|served| served == name) {
+            } else if served_types(&self.own.report).any(|served| served == name) {
                 let message = format!(
                     "`{name}` keeps its limits ({}), although no running daemon defines them; to remove them, add an \
                      empty [jobs.{name}] to the settings",
@@ -120,11 +128,23 @@ impl Member<'_> {
         }
     }
 
+    /// Returns the type `name` if a reload has taken away the table or the ceiling that gave it its limits. A file that
+    /// disappears from under its ceiling doesn't count, because a deployment may have taken its place.
+    fn dropped(&self, name: &str) -> Option<&JobType> {
+        let previous = self.previous?;
+        let (job_type, _) = previous.limits.get_key_value(name)?;
+        let has_ceiling = |announced: &Announced| announced.options.job_types.resolve(name).ceiling().is_some();
+        if has_ceiling(previous) && has_ceiling(self.own) { None } else { Some(job_type) }
+    }
+
     fn plan_lifetimes(&self, stored: &BTreeMap<TypePattern, Lifetime>, plan: &mut Plan) {
-        for name in served_types(self.report) {
+        for name in served_types(&self.own.report) {
             let Ok(types) = TypePattern::parse(name) else { continue };
-            let start_within = self.options.job_types.by_type.get(name).and_then(|options| options.start_within);
-            let lifetime = Lifetime { start_within, retention: self.options.retention };
+            // Each deployment has its own `start_within`, so the pattern that stands for them has none.
+            let is_pattern = types.prefix().is_some();
+            let start_within =
+                if is_pattern { None } else { self.own.options.job_types.resolve(name).options.start_within };
+            let lifetime = Lifetime { start_within, retention: self.own.options.retention };
             if stored.get(name) == Some(&lifetime) {
                 continue;
             }
@@ -137,7 +157,7 @@ impl Member<'_> {
 
     /// Returns the last daemon to load of those that `define` a setting, unless that is this one.
     fn winner(&self, define: impl Fn(&Daemon) -> bool) -> Option<&Daemon> {
-        let later = self.others.iter().filter(|daemon| load_order(daemon) > load_order(self.report));
+        let later = self.others.iter().filter(|daemon| load_order(daemon) > load_order(&self.own.report));
         later.filter(|daemon| define(daemon)).max_by_key(|daemon| load_order(daemon))
     }
 }
@@ -156,11 +176,27 @@ fn load_order(daemon: &Daemon) -> (i64, &str) {
     (daemon.settings.loaded_at_ms, &daemon.worker)
 }
 
-/// Returns the types whose limits `options` define, even if only as unlimited. Rejected settings don't count, because
-/// they may lack a limit that the other daemons rely on.
-pub(crate) fn limited_types(options: &WorkerOptions) -> impl Iterator<Item = &JobType> {
-    let in_service = options.job_types.by_type.iter().filter(|(_, options)| !options.is_out_of_service);
-    in_service.map(|(job_type, _)| job_type).filter(|job_type| options.types.includes(job_type.as_str()))
+/// Returns the limits that `options` define, even if only as unlimited: those of each table, and those of a ceiling for
+/// each of the `plugins` that is a file under it. A deployment's limits are written when it is loaded.
+///
+/// Rejected settings don't count, because they may lack a limit that the other daemons rely on.
+pub(crate) fn defined_limits(
+    options: &WorkerOptions,
+    plugins: &[PluginReport],
+    files: &(impl PluginFiles + ?Sized),
+) -> BTreeMap<JobType, TypeLimits> {
+    let with_table = options.job_types.tables().map(|(job_type, _)| job_type.clone());
+    let reported = plugins.iter().filter_map(|plugin| JobType::parse(&plugin.job_type).ok());
+    let mut limits = BTreeMap::new();
+    for job_type in with_table.chain(reported) {
+        let resolved = options.job_types.resolve(job_type.as_str());
+        let is_file_under_ceiling = resolved.ceiling().is_some() && resolved.handler(files) == HandlerSource::File;
+        let is_served = options.types.includes(job_type.as_str()) && !resolved.options.is_out_of_service;
+        if is_served && (resolved.has_table() || is_file_under_ceiling) {
+            limits.insert(job_type.clone(), resolved.options.queue_limits);
+        }
+    }
+    limits
 }
 
 /// Returns the types that `daemon` has a working handler for. Deployed types come and go, so their pattern stands for

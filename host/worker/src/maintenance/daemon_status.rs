@@ -9,9 +9,9 @@ use tokio::time::{sleep, timeout_at};
 
 use super::repeated_error::RepeatedError;
 use crate::WorkerOptions;
-use crate::machine::shared_settings::{limited_types, served_types};
+use crate::machine::shared_settings::{Announced, defined_limits, served_types};
 use crate::state::PoolState;
-use crate::state::shared_settings::{Announced, Written};
+use crate::state::shared_settings::Written;
 
 /// How often to check whether the status has changed, while the queue is in use.
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -59,8 +59,9 @@ pub(crate) async fn publish(
         if !Arc::ptr_eq(&current, &load.options) {
             load = Load { options: current, at: pool.store.now() };
         }
-        let daemon = current_status(&pool, &load, started_at);
-        if is_due(published.as_ref(), &daemon, Instant::now()) {
+        let status = current_status(&pool, &load, started_at);
+        let daemon = &status.report;
+        if is_due(published.as_ref(), daemon, Instant::now()) {
             let announced = match published.take() {
                 Some((previous, _)) => pool.store.announce_again(daemon.clone(), previous).await,
                 None => pool.store.announce(daemon.clone()).await,
@@ -73,7 +74,7 @@ pub(crate) async fn publish(
                 Err(error) => errors.failed(&pool, "publish the status of this daemon", &error),
             }
         }
-        pass_on(&pool, Announced { options: load.options.clone(), report: daemon });
+        pass_on(&pool, status);
 
         // External workers come and go without writing to the queue, so a daemon with external types checks at every
         // interval.
@@ -101,7 +102,7 @@ pub(crate) async fn lifetimes_written(pool: &PoolState) {
     let is_current = |written: &Written| {
         let now = pool.store.now();
         let status = current_status(pool, &Load { options: written.options.clone(), at: now }, now);
-        served_types(&status).eq(&written.served)
+        served_types(&status.report).eq(&written.served)
     };
     let mut written = pool.shared.written.subscribe();
     loop {
@@ -137,35 +138,36 @@ fn is_due(published: Option<&(Daemon, Instant)>, daemon: &Daemon, now: Instant) 
     *last != (Daemon { seen_at: last.seen_at, ..daemon.clone() }) || now - *published_at >= REFRESH
 }
 
-/// Has the shared settings written, if the settings or the served types have changed.
+/// Has the shared settings written, if they or the served types have changed.
 fn pass_on(pool: &PoolState, new: Announced) {
     let is_same = |old: &Announced| {
-        Arc::ptr_eq(&old.options, &new.options) && served_types(&old.report).eq(served_types(&new.report))
+        Arc::ptr_eq(&old.options, &new.options)
+            && old.limits == new.limits
+            && served_types(&old.report).eq(served_types(&new.report))
     };
     if !pool.shared.announced.borrow().as_ref().is_some_and(is_same) {
         pool.shared.announced.send_replace(Some(new));
     }
 }
 
-fn current_status(pool: &PoolState, load: &Load, started_at: Timestamp) -> Daemon {
+fn current_status(pool: &PoolState, load: &Load, started_at: Timestamp) -> Announced {
     let options = &*load.options;
     // This is read before the plugins, so that a finished reload is never reported with their earlier states.
-    let mut settings = SettingsReport {
-        loaded_at_ms: load.at.as_millis(),
-        limited_types: limited_types(options).map(ToString::to_string).collect(),
-        ..pool.reloads.report().borrow().clone()
-    };
+    let mut settings = SettingsReport { loaded_at_ms: load.at.as_millis(), ..pool.reloads.report().borrow().clone() };
     if let Some(written) = &*pool.shared.written.borrow() {
         settings.problems.extend(written.problems.iter().cloned());
     }
     let mut plugins = pool.handlers.report();
     plugins.retain(|plugin| {
-        options.types.includes(&plugin.job_type) && !options.job_types.of(&plugin.job_type).is_external
+        options.types.includes(&plugin.job_type) && !options.job_types.resolve(&plugin.job_type).options.is_external
     });
     add_deployed(&mut plugins, pool.deployed.report(options, started_at));
     plugins.extend(options.job_types.external().map(|job_type| external(pool, options, job_type, started_at)));
+    let limits = defined_limits(options, &plugins, &*pool.handlers);
+    settings.limited_types = limits.keys().map(ToString::to_string).collect();
+
     let running = u32::try_from(pool.leases().running().count()).unwrap_or(u32::MAX);
-    Daemon {
+    let report = Daemon {
         worker: pool.worker.to_string(),
         pid: std::process::id(),
         started_at,
@@ -180,7 +182,8 @@ fn current_status(pool: &PoolState, load: &Load, started_at: Timestamp) -> Daemo
         plugins,
         external_workers: pool.demand.workers_to_publish(pool.store.now()),
         settings,
-    }
+    };
+    Announced { options: load.options.clone(), limits, report }
 }
 
 /// Adds the reports on `deployed` types to those on `files`. A type that has a file keeps that report.
@@ -196,7 +199,7 @@ fn add_deployed(files: &mut Vec<PluginReport>, mut deployed: Vec<PluginReport>) 
 /// started.
 fn external(pool: &PoolState, options: &WorkerOptions, job_type: &JobType, started_at: Timestamp) -> PluginReport {
     let asked = pool.demand.last(job_type);
-    let is_out_of_service = options.job_types.of(job_type.as_str()).is_out_of_service;
+    let is_out_of_service = options.job_types.resolve(job_type.as_str()).options.is_out_of_service;
     let state = if is_out_of_service { PluginState::Held } else { PluginState::External };
     PluginReport {
         job_type: job_type.to_string(),

@@ -96,8 +96,8 @@ async fn poll(
 /// Reorders a message so that tenants can't push the operator's own types out of its short lists, which show the last
 /// deaths and the first late types.
 fn favour_operator(mut message: Message, job_types: &JobTypes) -> Message {
-    message.died.sort_by_key(|incident| job_types.tenant_of(&incident.job_type).is_none());
-    message.late.sort_by_key(|(job_type, _)| job_types.tenant_of(job_type).is_some());
+    message.died.sort_by_key(|incident| job_types.resolve(&incident.job_type).tenant().is_none());
+    message.late.sort_by_key(|(job_type, _)| job_types.resolve(job_type).tenant().is_some());
     message
 }
 

@@ -55,7 +55,7 @@ async fn take_sample(pool: &PoolState, due_ages: &watch::Sender<DueAges>) -> Res
     let mut ages = Vec::new();
     for overview in &backlog {
         if let Some(due_at) = overview.oldest_due
-            && pool.job_types.load().suspension_of(&overview.job_type).is_none()
+            && pool.job_types.load().resolve(&overview.job_type).suspension().is_none()
         {
             ages.push((overview.job_type.clone(), now.since(due_at)));
         }

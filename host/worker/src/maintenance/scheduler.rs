@@ -70,7 +70,7 @@ async fn read(pool: &PoolState, last_poll: &mut Option<Timestamp>) -> Result<Due
 /// Returns whether this daemon enqueues the jobs of `schedule`. Every daemon serves the schedules of applications, but
 /// only the configured ones that it defines itself. The occurrences of a suspended tenant stay due.
 fn is_served(schedule: &Schedule, options: &WorkerOptions) -> bool {
-    if options.job_types.suspension_of(&schedule.spec.job_type).is_some() {
+    if options.job_types.resolve(&schedule.spec.job_type).suspension().is_some() {
         return false;
     }
     let Some(specs) = &options.schedules else { return true };
@@ -135,7 +135,7 @@ async fn tick(pool: Arc<PoolState>, schedule: Schedule, mut due: DueOccurrences)
 
     let DueOccurrences { plan, occurrences, missed_since, last_at, next_at } = due;
     let is_complete = occurrences.len() == all;
-    let priority = pool.job_types.load().of(plan.job_type().as_str()).priority;
+    let priority = pool.job_types.load().resolve(plan.job_type().as_str()).options.priority;
     let jobs: Vec<NewJob> =
         occurrences.into_iter().map(|occurrence| plan.job(Due::At(plan.due(occurrence)), priority)).collect();
     let jobs = match pool.store.tick(Tick { schedule, next_at, last_at, jobs }).await {

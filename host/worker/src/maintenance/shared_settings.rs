@@ -10,11 +10,10 @@ use jobq_queue::{
 };
 
 use super::repeated_error::RepeatedError;
-use crate::WorkerOptions;
-use crate::machine::shared_settings::{Member, Plan, Stored, served_types};
+use crate::machine::shared_settings::{Announced, Member, Plan, Stored, served_types};
 use crate::retry::retry_transient;
 use crate::state::PoolState;
-use crate::state::shared_settings::{Announced, Written};
+use crate::state::shared_settings::Written;
 
 /// How often a daemon that is overruled checks whether the other daemon has died, which nothing announces.
 const OVERRULED_INTERVAL: Duration = Duration::from_secs(10);
@@ -23,7 +22,7 @@ const OVERRULED_INTERVAL: Duration = Duration::from_secs(10);
 pub(crate) async fn run(pool: Arc<PoolState>) {
     let mut announcements = pool.shared.announced.subscribe();
     let mut revisions = pool.shared.revision.subscribe();
-    let mut previous: Option<Arc<WorkerOptions>> = None;
+    let mut previous: Option<Announced> = None;
     let mut logged = BTreeSet::new();
     loop {
         let mut is_overruled = false;
@@ -32,7 +31,7 @@ pub(crate) async fn run(pool: Arc<PoolState>) {
         if let Some(announced) = announced {
             let mut errors = RepeatedError::default();
             let report = |error: &StoreError| errors.failed(&pool, "write schedules and limits to the queue", error);
-            let result = retry_transient(|| reconcile(&pool, &announced, previous.as_deref()), report).await;
+            let result = retry_transient(|| reconcile(&pool, &announced, previous.as_ref()), report).await;
             let Ok((plan, lifetimes)) = result else { return pool.health.give_up() };
 
             for warning in plan.warnings.difference(&logged) {
@@ -40,7 +39,7 @@ pub(crate) async fn run(pool: Arc<PoolState>) {
             }
             logged = plan.warnings;
             is_overruled = plan.is_overruled;
-            previous = Some(announced.options.clone());
+            previous = Some(announced.clone());
             pool.shared.written.send_replace(Some(written(announced, plan.problems, &lifetimes)));
             pool.wakeups.wake_heartbeat();
         }
@@ -57,7 +56,7 @@ pub(crate) async fn run(pool: Arc<PoolState>) {
 async fn reconcile(
     pool: &PoolState,
     announced: &Announced,
-    previous: Option<&WorkerOptions>,
+    previous: Option<&Announced>,
 ) -> Result<(Plan, BTreeMap<TypePattern, Lifetime>), StoreError> {
     // The daemons are read last. Whoever has written the stored settings has announced itself before, and is included.
     let stored = Stored {
@@ -67,8 +66,7 @@ async fn reconcile(
     };
     let mut others = pool.store.daemons().await?;
     others.retain(|daemon| daemon.worker != pool.worker.as_str() && daemon.is_running(pool.store.now()));
-    let plan =
-        Member { report: &announced.report, options: &announced.options, previous, others: &others }.plan(&stored);
+    let plan = Member { own: announced, previous, others: &others }.plan(&stored);
 
     match write(pool, &plan).await {
         // Only a constraint or a trigger of the application does this, and it mustn't stop the jobs.
@@ -102,9 +100,14 @@ fn written(
     problems: Vec<SettingsProblem>,
     lifetimes: &BTreeMap<TypePattern, Lifetime>,
 ) -> Written {
-    let Announced { options, report } = announced;
+    let Announced { options, limits, report } = announced;
     let served = served_types(&report).map(str::to_owned).collect();
-    let mut start_within = options.job_types.start_within();
+    let mut start_within = BTreeMap::new();
+    for (job_type, type_options) in options.job_types.tables() {
+        if let Some(within) = type_options.start_within {
+            start_within.insert(job_type.clone(), within);
+        }
+    }
     for (types, lifetime) in lifetimes {
         let Ok(job_type) = JobType::parse(types.as_str()) else { continue };
         match lifetime.start_within {
@@ -112,7 +115,14 @@ fn written(
             None => start_within.remove(&job_type),
         };
     }
-    Written { retention: RetentionByType::new(options.retention, lifetimes), start_within, options, served, problems }
+    Written {
+        retention: RetentionByType::new(options.retention, lifetimes),
+        start_within,
+        options,
+        limits,
+        served,
+        problems,
+    }
 }
 
 fn log_changes(changes: &ScheduleChanges) {

@@ -36,6 +36,8 @@ pub(crate) struct Dispatcher {
     long_poll: Option<LongPoll>,
     /// The claim or long poll that is in flight. The loop polls it, because a task would wake another thread.
     claiming: Option<BoxFuture<'static, ClaimResponse>>,
+    /// Whether a type isn't claimed yet, because its limits are still on their way to the queue.
+    is_awaiting_limits: bool,
     /// Set once a drain was requested.
     drain: Option<Drain>,
     /// An empty buffer for the machine's actions, kept to avoid an allocation per event.
@@ -57,7 +59,7 @@ impl Dispatcher {
         let handlers = pool.handlers.changes();
         let deployed = pool.deployed.changes();
         let is_paused = pool.lifecycle.watch_paused();
-        let capacity = capacity(&pool, &options.borrow_and_update());
+        let capacity = capacity(&pool, &options.borrow_and_update(), &[]);
         let machine = Dispatch::new(pool.worker.clone(), capacity, cores, Instant::now());
         Self {
             pool,
@@ -68,6 +70,7 @@ impl Dispatcher {
             machine,
             long_poll: None,
             claiming: None,
+            is_awaiting_limits: false,
             drain: None,
             actions: Vec::new(),
         }
@@ -93,7 +96,11 @@ impl Dispatcher {
         stopping.run_until_cancelled(pool.shared.first_written()).await;
 
         let mut waiting_for_room = pool.attempts.waiting_for_room.subscribe();
+        let mut written = pool.shared.written.subscribe();
+        let tenants = pool.job_types.load().tenants.clone();
+        let mut tenant_changes = tenants.changes();
         let mut messages = Vec::new();
+        self.take_capacity();
         loop {
             self.act();
             self.poll_drained();
@@ -112,6 +119,10 @@ impl Dispatcher {
                 Ok(()) = self.options.changed() => self.take_capacity(),
                 Ok(()) = self.is_paused.changed() => self.take_capacity(),
                 Ok(()) = waiting_for_room.changed() => self.take_capacity(),
+                Ok(()) = written.changed(), if self.is_awaiting_limits => self.take_capacity(),
+                Ok(()) = tenant_changes.changed() => {
+                    self.machine.retain_tenants(|name| tenants.get(name.as_str()).is_some());
+                }
                 () = pool.lifecycle.drain_requested(), if self.drain.is_none() => {
                     self.drain = Some(Drain::default());
                     self.take_capacity();
@@ -140,8 +151,9 @@ impl Dispatcher {
     fn poll_drained(&mut self) {
         let Some(drain) = &mut self.drain else { return };
         let recorded = self.pool.attempts.recorded();
-        let has_all_types =
+        let has_all_deployed =
             self.pool.deployed.is_settled(recorded) && self.deployed.has_changed().is_ok_and(|changed| !changed);
+        let has_all_types = has_all_deployed && !self.is_awaiting_limits;
         let is_quiescent = has_all_types && self.machine.is_idle(Instant::now()) && self.pool.leases().all().is_empty();
         match drain.poll(is_quiescent, recorded) {
             DrainAction::Wait => {}
@@ -154,7 +166,12 @@ impl Dispatcher {
     }
 
     fn take_capacity(&mut self) {
-        let capacity = capacity(&self.pool, &self.options.borrow_and_update());
+        let options = self.options.borrow_and_update().clone();
+        let mut local = local_types(&self.pool, &options);
+        let all = local.len();
+        local.retain(|job_type| has_stored_limits(&self.pool, &options, job_type));
+        self.is_awaiting_limits = local.len() < all;
+        let capacity = capacity(&self.pool, &options, &local);
         self.machine.take(Event::Capacity(capacity), Instant::now());
     }
 
@@ -267,8 +284,22 @@ async fn sleep_until(instant: Option<Instant>) {
     }
 }
 
-/// Computes what the pool may run from its settings, its handlers and whether it is paused or out of disk space.
-fn capacity(pool: &PoolState, options: &WorkerOptions) -> Capacity {
+/// Returns the types that the pool's own handlers serve, and that its settings let it run.
+fn local_types(pool: &PoolState, options: &WorkerOptions) -> Vec<JobType> {
+    let served = pool.handlers.serving().into_iter().filter(|name| options.runs(name));
+    served.filter_map(|name| JobType::parse(&name).ok()).collect()
+}
+
+/// Returns whether a claim of a local type would obey its limits. Those of a table are written with the settings, but
+/// those of a ceiling can be written only once the type's file has appeared.
+fn has_stored_limits(pool: &PoolState, options: &WorkerOptions, job_type: &JobType) -> bool {
+    let resolved = options.job_types.resolve(job_type.as_str());
+    let limits = resolved.options.queue_limits;
+    resolved.has_table() || limits.is_unlimited() || pool.shared.has_written(job_type, limits)
+}
+
+/// Computes what the pool may run: its `local` and its deployed types, unless it is paused or out of disk space.
+fn capacity(pool: &PoolState, options: &WorkerOptions, local: &[JobType]) -> Capacity {
     let slots = options.concurrency.get() as usize;
     let job_types = pool.job_types.load();
     let mut served = BTreeMap::new();
@@ -276,9 +307,8 @@ fn capacity(pool: &PoolState, options: &WorkerOptions) -> Capacity {
         for serving in pool.deployed.all_serving() {
             served.insert(serving.job_type.clone(), serving.options().clone());
         }
-        for job_type in pool.handlers.serving().iter().filter_map(|name| JobType::parse(name).ok()) {
-            let type_options = job_types.of(job_type.as_str()).clone();
-            served.insert(job_type, type_options);
+        for job_type in local {
+            served.insert(job_type.clone(), job_types.resolve(job_type.as_str()).options.clone());
         }
         served.retain(|job_type, _| options.runs(job_type.as_str()));
     }
@@ -296,9 +326,10 @@ fn capacity(pool: &PoolState, options: &WorkerOptions) -> Capacity {
             types.insert(job_type.clone(), share);
             sharing.insert(job_type.clone());
         }
-        if let Some((pattern, ceiling)) = job_types.ceiling_of(job_type.as_str()) {
+        let resolved = job_types.resolve(job_type.as_str());
+        if let Some((pattern, ceiling)) = resolved.ceiling() {
             let slots = ceiling.options.concurrency.map_or(share, |limit| limit.get() as usize);
-            let tenant = job_types.tenant_of(job_type.as_str()).map(|tenant| tenant.name.clone());
+            let tenant = resolved.tenant().map(|tenant| tenant.name.clone());
             let quota = ceiling.options.queue_limits.total;
             let max_priority = ceiling.options.priority;
             patterns.insert(job_type.clone(), PatternShare { pattern, slots, tenant, quota, max_priority });

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{Daemon, JobType, RetentionByType, SettingsProblem};
+use jobq_queue::{JobType, RetentionByType, SettingsProblem, TypeLimits};
 use tokio::sync::watch;
 
 use crate::WorkerOptions;
+use crate::machine::shared_settings::Announced;
 
 /// The stages through which new settings go. Each is `None` until the pool's first settings have reached it.
 #[derive(Default)]
@@ -19,17 +20,12 @@ pub(crate) struct SharedSettings {
     pub(crate) revision: watch::Sender<u64>,
 }
 
-/// Settings that the other daemons know about.
-#[derive(Clone)]
-pub(crate) struct Announced {
-    pub(crate) options: Arc<WorkerOptions>,
-    pub(crate) report: Daemon,
-}
-
 /// Settings that are in the queue, as far as no other daemon overrules them.
 #[derive(Clone)]
 pub(crate) struct Written {
     pub(crate) options: Arc<WorkerOptions>,
+    /// The limits that are included.
+    pub(crate) limits: BTreeMap<JobType, TypeLimits>,
     /// The types whose lifetimes are included.
     pub(crate) served: Vec<String>,
     /// The stored settings that keep these from being in effect.
@@ -44,6 +40,11 @@ impl SharedSettings {
     /// Waits until the pool's first settings are in the queue.
     pub(crate) async fn first_written(&self) {
         _ = self.written.subscribe().wait_for(Option::is_some).await;
+    }
+
+    /// Returns whether the pool has written these limits for `job_type`.
+    pub(crate) fn has_written(&self, job_type: &JobType, limits: TypeLimits) -> bool {
+        self.written.borrow().as_ref().is_some_and(|written| written.limits.get(job_type) == Some(&limits))
     }
 
     /// Returns how long after its due time a job may start, for each type that has a limit.

@@ -1,22 +1,17 @@
 //! Retries jobs on an operator's request.
 
 use jobq_queue::model::manual_change::retry_detail;
-use jobq_queue::{BulkResult, CancelledBy, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, Status, Timestamp};
+use jobq_queue::{
+    BulkResult, CancelledBy, DropSteps, Event, Id, JobRef, Retried, Status, Timestamp, limit_after_retry,
+};
 
 use crate::table::Table;
 
 impl Table {
     /// Makes a failed, dead or cancelled job pending and due now, with at least one attempt left.
-    pub fn retry(
-        &mut self,
-        id: &Id,
-        policies: &RetryPolicies,
-        steps: &DropSteps,
-        author: &str,
-        now: Timestamp,
-    ) -> Retried {
+    pub fn retry(&mut self, id: &Id, steps: &DropSteps, author: &str, now: Timestamp) -> Retried {
         let Some(job) = self.indexes.of_id(id) else { return Retried::NotFound };
-        self.retry_one(job, policies, steps, author, now)
+        self.retry_one(job, steps, author, now)
     }
 
     /// Retries each job in `jobs` whose status is still in `from`.
@@ -24,7 +19,6 @@ impl Table {
         &mut self,
         jobs: &[JobRef],
         from: &[Status],
-        policies: &RetryPolicies,
         steps: &DropSteps,
         author: &str,
         now: Timestamp,
@@ -39,7 +33,7 @@ impl Table {
                 result.key_taken += 1;
                 continue;
             }
-            match self.retry_one(*job, policies, steps, author, now) {
+            match self.retry_one(*job, steps, author, now) {
                 Retried::From(_) => result.moved += 1,
                 Retried::KeyTaken(_) => result.key_taken += 1,
                 Retried::NoStep(_) | Retried::HiddenBy(_) => result.no_step += 1,
@@ -59,14 +53,7 @@ impl Table {
         row.job.status.is_terminal() && row.job.key.is_some() && (is_superseded || has_successor)
     }
 
-    fn retry_one(
-        &mut self,
-        job: JobRef,
-        policies: &RetryPolicies,
-        steps: &DropSteps,
-        author: &str,
-        now: Timestamp,
-    ) -> Retried {
+    fn retry_one(&mut self, job: JobRef, steps: &DropSteps, author: &str, now: Timestamp) -> Retried {
         let Some(row) = self.rows.get(&job) else { return Retried::NotFound };
         let status = row.job.status;
         let Some(after) = status.after(Event::Retry) else { return Retried::Forbidden(status) };
@@ -87,7 +74,7 @@ impl Table {
             }
             row.history.changed("retried", retry_detail(status, steps), author, now);
             let job = &mut row.job;
-            job.max_attempts = policies.of(&job.job_type).limit_for_retry(job.attempts, job.max_attempts);
+            job.max_attempts = limit_after_retry(job.max_attempts, job.attempts);
             job.status = after;
             job.scheduled_at = now;
             job.completed_at = None;

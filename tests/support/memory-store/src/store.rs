@@ -14,11 +14,11 @@ use jobq_queue::{
     KeyedResponse, Lease, LeaseState, Lifetime, LogCursor, LogPage, LongPoll, Maintenance, ManualChange, Monitor,
     NewDeployment, NewJob, NewSchedule, NewTenant, Obstacle, Outlook, Overview, Page, Pause, PauseScope, Payload,
     PendingHookEvents, Producer, Progress, Pruned, Quota, Receipt, Recipient, Relatives, RequestKey, Rescued, Resolved,
-    RetentionByType, Retried, RetryPolicies, RunningAttempt, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec,
-    Scheduler, Schedules, Selected, Signal, StaleLease, Status, StepBegin, StepFail, StepFinish, StepRecord, StepWait,
-    StepWrite, Store, StoreError, StoredStep, Tenant, TenantChanges, TenantCreation, TenantName, TenantUpdate, Tenants,
-    Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypePattern, TypeSet, TypeStates, Usage, VersionRecord,
-    WaitReply, WaitingTypes, Waits, WorkerName, WriteContext,
+    RetentionByType, Retried, RunningAttempt, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Scheduler,
+    Schedules, Selected, Signal, StaleLease, Status, StepBegin, StepFail, StepFinish, StepRecord, StepWait, StepWrite,
+    Store, StoreError, StoredStep, Tenant, TenantChanges, TenantCreation, TenantName, TenantUpdate, Tenants, Tick,
+    Ticked, Timestamp, TypeLimits, TypeOverview, TypePattern, TypeSet, TypeStates, Usage, VersionRecord, WaitReply,
+    WaitingTypes, Waits, WorkerName, WriteContext,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, watch};
@@ -136,12 +136,7 @@ impl State {
         shown
     }
 
-    fn enqueue(
-        &mut self,
-        context: &WriteContext,
-        jobs: Vec<NewJob>,
-        now: Timestamp,
-    ) -> Result<Vec<Enqueued>, StoreError> {
+    fn enqueue(&mut self, jobs: Vec<NewJob>, now: Timestamp) -> Result<Vec<Enqueued>, StoreError> {
         let added = self.table.enqueue(jobs, now)?;
         self.run_long_poll(now);
         Ok(added)
@@ -458,25 +453,18 @@ impl Admin for MemoryStore {
         self.write_for(context, |state, now| state.table.cancel(id, cascade, &context.author, now))
     }
 
-    async fn retry(
-        &self,
-        context: &WriteContext,
-        id: &Id,
-        policies: Arc<RetryPolicies>,
-        steps: DropSteps,
-    ) -> Result<Retried, StoreError> {
-        self.write_for(context, |state, now| state.table.retry(id, &policies, &steps, &context.author, now))
+    async fn retry(&self, context: &WriteContext, id: &Id, steps: DropSteps) -> Result<Retried, StoreError> {
+        self.write_for(context, |state, now| state.table.retry(id, &steps, &context.author, now))
     }
 
     async fn retry_each(
         &self,
         context: &WriteContext,
         ids: Vec<Id>,
-        policies: Arc<RetryPolicies>,
         steps: DropSteps,
     ) -> Result<Vec<Retried>, StoreError> {
         self.write_for(context, |state, now| {
-            ids.iter().map(|id| state.table.retry(id, &policies, &steps, &context.author, now)).collect()
+            ids.iter().map(|id| state.table.retry(id, &steps, &context.author, now)).collect()
         })
     }
 
@@ -484,13 +472,12 @@ impl Admin for MemoryStore {
         &self,
         context: &WriteContext,
         id: &Id,
-        policies: Arc<RetryPolicies>,
         steps: DropSteps,
         payload: Payload,
     ) -> Result<Retried, StoreError> {
         let edit = Edit { payload: Some(payload), ..Edit::default() };
         self.write_for(context, |state, now| {
-            let retried = state.table.retry(id, &policies, &steps, &context.author, now);
+            let retried = state.table.retry(id, &steps, &context.author, now);
             if matches!(retried, Retried::From(_)) {
                 state.table.edit(id, edit, &context.author, now);
             }
@@ -517,12 +504,9 @@ impl Admin for MemoryStore {
         context: &WriteContext,
         jobs: Vec<JobRef>,
         from: Vec<Status>,
-        policies: Arc<RetryPolicies>,
         steps: DropSteps,
     ) -> Result<BulkResult, StoreError> {
-        self.write_for(context, |state, now| {
-            state.table.retry_many(&jobs, &from, &policies, &steps, &context.author, now)
-        })
+        self.write_for(context, |state, now| state.table.retry_many(&jobs, &from, &steps, &context.author, now))
     }
 
     async fn delete_many(

@@ -6,12 +6,9 @@ pub(crate) mod requirements;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jobq_config::{Database, Problem, RenderStyle, Settings, Written};
-use jobq_daemon::api::fleet::external::is_external;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::schedules;
-use jobq_daemon::preflight::{
-    HELP_WITH_PLUGIN, Unserved, may_be_served, missing_directories, unserved, unused_plugins,
-};
+use jobq_daemon::preflight::{HELP_WITH_PLUGIN, Unserved, missing_directories, unserved, unused_plugins};
 use jobq_hosting::SecretKeys;
 use jobq_queue::{OpenMode, ScheduleSpec, Timestamp};
 use jobq_sandbox::plugins::{Cache, PluginTypes, Source, Version, load_file, pin_refusal};
@@ -234,7 +231,7 @@ fn check_machine(settings: &Settings, written: &Written, types: &PluginTypes, fi
     let slots = settings.worker.concurrency.get();
     let served = types.names().filter(|name| settings.worker.runs(name));
     let limits = served.map(|name| {
-        let options = settings.worker.job_types.of(name);
+        let options = settings.resolve(name).options;
         (options.limits.memory as u64, options.concurrency.map(|concurrency| concurrency.get()))
     });
     if let Some(note) = requirements::note_memory(slots, limits.collect()) {
@@ -259,7 +256,7 @@ fn check_plugins(
     // Several types can share a plugin file, so it is loaded only once for each set of options. `None` marks a file
     // that failed to load.
     let mut loaded: BTreeMap<_, Option<Version>> = BTreeMap::new();
-    for name in types.names().filter(|name| !is_external(name, settings)) {
+    for name in types.names().filter(|name| !settings.resolve(name).options.is_external) {
         let source = match types.serving(name) {
             Ok(source) => source,
             Err(_) if deployed.contains(name) => continue,
@@ -307,9 +304,9 @@ fn wrong_digest(name: &str, source: &Source, version: &Version, written: &Writte
 /// Returns a hint for a type without a plugin. A likely cause is a misspelt `[jobs.NAME]`, which leaves the intended
 /// plugin without its grants.
 fn help_for(name: &str, types: &PluginTypes, settings: &Settings) -> String {
-    let unnamed = types.names().filter(|other| !settings.names(other));
+    let unnamed = types.names().filter(|other| !settings.resolve(other).has_table());
     match jobq_config::suggest::closest(name, unnamed) {
-        Some(near) if settings.names(name) => {
+        Some(near) if settings.resolve(name).has_table() => {
             let file = types.file(near);
             format!("did you mean `[jobs.{near}]`? Without it, {file} runs with the defaults and without these grants")
         }
@@ -332,7 +329,7 @@ fn check_imports(name: &str, settings: &Settings, version: &Version, written: &W
 
 /// Reports a type's settings that are incompatible with its plugin.
 fn check_fit(name: &str, settings: &Settings, plugin: &Plugin, written: &Written, findings: &mut Findings) {
-    let options = settings.worker.job_types.of(name);
+    let options = settings.resolve(name).options;
     if plugin.kind() != Kind::Program
         && let Some(setting) = options.command.program_setting()
     {
@@ -374,8 +371,11 @@ fn check_named_types(
     for Unserved { path, message, help } in unserved(settings, types) {
         findings.problems.push(written.problem(&path, message, "not served", &help));
     }
-    let is_unserved = |name: &str| !may_be_served(name, settings, types) && !deployed.contains(name);
-    for (name, options) in &settings.worker.job_types.by_type {
+    let is_unserved = |name: &str| {
+        let is_pattern = name.ends_with('*');
+        !is_pattern && !settings.resolve(name).handler(types).may_be_served() && !deployed.contains(name)
+    };
+    for (name, options) in settings.worker.job_types.tables() {
         for follow_up in options.grants.enqueue.iter().filter(|name| is_unserved(name)) {
             let note = format!("type `{name}` may enqueue `{follow_up}`, which no plugin serves");
             findings.notes.push(written.note(&["jobs", name.as_str(), "enqueue"], &note));
@@ -425,7 +425,7 @@ fn check_directories(settings: &Settings, written: &Written, deployed: &BTreeSet
         let path = ["jobs", name, "dirs"];
         findings.problems.push(written.problem(&path, message, "not found", "create it, or remove the grant"));
     }
-    for (name, options) in &settings.worker.job_types.by_type {
+    for (name, options) in settings.worker.job_types.tables() {
         for dir in options.grants.dirs.iter().filter(|dir| dir.write && dir.host.is_dir()) {
             if let Err(error) = rustix::fs::access(&dir.host, rustix::fs::Access::WRITE_OK) {
                 let message = format!("type `{name}` can't write to `{}`: {error}", dir.host.display());

@@ -108,7 +108,7 @@ impl Project {
         }
         let mut types = BTreeMap::new();
         let job_types = &source.settings.worker.job_types;
-        for name in plugins.names().filter(|name| !job_types.of(name).is_external) {
+        for name in plugins.names().filter(|name| !job_types.resolve(name).options.is_external) {
             let served = plugins.serving(name).map_err(|why| Failure::new(Code::NotFound, why.message(name)))?;
             let job_type = JobType::parse(name)?;
             types.insert(job_type.clone(), source.deployment(&job_type, &dir.join(&served.file), &bundles)?);
@@ -133,7 +133,7 @@ impl SettingsFile {
     }
 
     fn refuse_external(&self, job_type: &str) -> Result<(), Failure> {
-        if !self.settings.worker.job_types.of(job_type).is_external {
+        if !self.settings.resolve(job_type).options.is_external {
             return Ok(());
         }
         let message = format!("`{job_type}` cannot be deployed, because it has `handler = \"external\"`");
@@ -176,7 +176,7 @@ impl SettingsFile {
 
     /// Returns the table that applies to a type in this project: its own, or else that of its pattern.
     fn table_of(&self, job_type: &JobType) -> Value {
-        let Some((pattern, _)) = self.settings.worker.job_types.ceiling_of(job_type.as_str()) else {
+        let Some((pattern, _)) = self.settings.resolve(job_type.as_str()).ceiling() else {
             return self.written["jobs"][job_type.as_str()].clone();
         };
         let mut table = self.written["jobs"][pattern.as_str()].as_object().cloned().unwrap_or_default();

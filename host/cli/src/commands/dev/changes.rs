@@ -51,7 +51,7 @@ pub(super) fn watch(
 /// Returns the directories that handlers and builds write to. Watching them would make every job or build trigger a
 /// build.
 pub(super) fn output_dirs(settings: &Settings) -> Vec<PathBuf> {
-    let types = settings.plugins.types.keys().map(|name| settings.worker.job_types.of(name.as_str()));
+    let types = settings.plugins.types.keys().map(|name| settings.resolve(name.as_str()).options);
     let writable = types.flat_map(|options| &options.grants.dirs).filter(|grant| grant.write);
     let dirs = writable.map(|grant| &grant.host).chain([&settings.plugins.dir]);
     dirs.filter_map(|dir| dir.canonicalize().ok()).collect()

@@ -126,7 +126,7 @@ impl Inputs {
 fn variables_of(job_types: &[String], settings: &Settings) -> Result<BTreeMap<String, String>, String> {
     let mut variables = BTreeMap::new();
     for job_type in job_types {
-        let mut own = settings.worker.job_types.of(job_type).grants.env.clone();
+        let mut own = settings.resolve(job_type).options.grants.env.clone();
         for secret in settings.secret_variables(job_type) {
             let value = secret.value(|name| std::env::var_os(name)).map_err(|problem| problem.summary())?;
             own.insert(secret.name().to_owned(), value);

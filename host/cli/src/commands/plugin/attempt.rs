@@ -109,7 +109,7 @@ impl Setup<'_> {
     }
 
     fn type_options(&self) -> &JobTypeOptions {
-        self.job_types.of(self.job_type.as_str())
+        self.job_types.resolve(self.job_type.as_str()).options
     }
 
     /// Runs one attempt; Ctrl-C stops it. `on_line` is called for each line while the guest runs.

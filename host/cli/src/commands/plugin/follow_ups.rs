@@ -124,7 +124,7 @@ impl Collector {
             WaitFor::Jobs(ids) => {
                 let ids: Vec<Id> = ids.iter().map(|id| Id::stored(id)).collect();
                 self.uncommitted.lock().check_committed(&ids)?;
-                let readable = &self.job_types.of(self.parent.as_str()).read_results;
+                let readable = &self.job_types.resolve(self.parent.as_str()).options.read_results;
                 self.outcomes.of_jobs(name, &ids, &self.job.children.lock(), readable)
             }
         }
@@ -208,7 +208,7 @@ impl Steps for Collector {
 
         let failed =
             FailedTry { retry, earlier_failures: self.job.steps.failures(name), limit: tries.or(self.max_attempts) };
-        let retry = match failed.next(self.job_types.of(self.parent.as_str()), 0.5) {
+        let retry = match failed.next(self.job_types.resolve(self.parent.as_str()).options, 0.5) {
             NextTry::After(delay) => StepRetry::After(delay),
             NextTry::Snooze(delay) => StepRetry::Snooze(delay),
             NextTry::Never => StepRetry::Never,

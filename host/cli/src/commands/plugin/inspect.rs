@@ -122,7 +122,7 @@ fn report(file: &PluginFile, bytes: &[u8], digest: [u8; 32], loaded: Option<&Ver
     Report {
         file: file.file.display().to_string(),
         r#type: file.job_type.to_string(),
-        configured: file.settings.names(file.job_type.as_str()),
+        configured: file.settings.resolve(file.job_type.as_str()).has_table(),
         size_bytes: bytes.len(),
         digest: hex::encode(digest),
         form: if is_script { Some("script") } else { metadata.as_ref().map(|metadata| form(metadata.form)) },

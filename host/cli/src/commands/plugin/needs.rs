@@ -30,7 +30,7 @@ pub(crate) struct Need {
 
 /// Returns the plugin's imports in their original order, each with the access that `job_type` has to it.
 pub(crate) fn needs(plugin: &Plugin, job_type: &str, settings: &Settings) -> Vec<Need> {
-    let grants = &settings.worker.job_types.of(job_type).grants;
+    let grants = &settings.resolve(job_type).options.grants;
     let mut needs = Vec::new();
     for (granted_as, interface) in plugin.interfaces().into_iter().flat_map(by_grant) {
         let access = match granted_as.as_str() {

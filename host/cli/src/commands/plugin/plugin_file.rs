@@ -41,7 +41,7 @@ impl PluginFile {
     pub(super) fn of(args: &FileArgs, context: &Context) -> anyhow::Result<Self> {
         let settings = context.settings()?;
         let job_type = job_type(args, &settings)?;
-        let type_options = Arc::clone(settings.worker.job_types.of(job_type.as_str()));
+        let type_options = Arc::clone(settings.resolve(job_type.as_str()).options);
         Ok(Self { file: args.file.clone(), job_type, settings, type_options, _copy: None })
     }
 
@@ -49,7 +49,7 @@ impl PluginFile {
     pub(super) fn of_type(job_type: &str, file: Option<PathBuf>, context: &Context) -> anyhow::Result<Self> {
         let settings = context.settings()?;
         let job_type = JobType::parse(job_type).map_err(|error| Failure::usage(error.to_string()))?;
-        let type_options = Arc::clone(settings.worker.job_types.of(job_type.as_str()));
+        let type_options = Arc::clone(settings.resolve(job_type.as_str()).options);
         let (file, _copy) = match file {
             Some(file) => (file, None),
             None => code_of(&job_type, &settings, context)?,
@@ -60,7 +60,7 @@ impl PluginFile {
     /// Resolves the secrets of the plugin's type, which the plugin needs in order to run.
     pub(super) fn with_secrets(self, context: &Context) -> anyhow::Result<Self> {
         let settings = context.load_to_try(&self.job_type)?;
-        let type_options = Arc::clone(settings.worker.job_types.of(self.job_type.as_str()));
+        let type_options = Arc::clone(settings.resolve(self.job_type.as_str()).options);
         Ok(Self { settings, type_options, ..self })
     }
 
@@ -129,7 +129,7 @@ fn served_by(job_type: &str, settings: &Settings) -> PathBuf {
 fn job_type(args: &FileArgs, settings: &Settings) -> Result<JobType, Failure> {
     if let Some(asked) = &args.job_type {
         let job_type = JobType::parse(asked).map_err(|error| Failure::usage(error.to_string()))?;
-        if !settings.names(asked) && settings.file.is_some() {
+        if !settings.resolve(asked).has_table() && settings.file.is_some() {
             let near = suggest::closest(asked, settings.plugins.types.keys().map(String::as_str));
             let near = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
             print_stderr(format!("note: the defaults apply, because jobq.toml has no `[jobs.{asked}]`{near}"));
@@ -146,7 +146,7 @@ fn job_type(args: &FileArgs, settings: &Settings) -> Result<JobType, Failure> {
 
     let served = settings.plugins.types.iter().filter(|(_, options)| options.file.as_deref() == Some(&*name));
     let served: Vec<_> = served.map(|(other, _)| format!("`{other}`")).collect();
-    if !settings.names(job_type.as_str()) && !served.is_empty() {
+    if !settings.resolve(job_type.as_str()).has_table() && !served.is_empty() {
         let types = served.join(", ");
         print_stderr(format!(
             "note: the defaults apply; in jobq.toml, {name} serves {types}: use `--type` to apply those settings"

@@ -138,8 +138,8 @@ async fn serve(role: &Role, mut signals: Signals, context: &Context) -> anyhow::
     systemd::stopping();
 
     let grace = daemon.settings().worker.shutdown_grace;
-    let job_types = &daemon.settings().worker.job_types.by_type;
-    let has_rejected_type = job_types.values().any(|options| options.is_out_of_service);
+    let job_types = &daemon.settings().worker.job_types;
+    let has_rejected_type = job_types.tables().any(|(_, options)| options.is_out_of_service);
     let force = CancellationToken::new();
     let health = daemon.health();
     if let Role::Dev(dev) = role {
@@ -263,10 +263,10 @@ fn log_start(daemon: &Daemon) {
         state => format!("`{name}` ({})", state.as_str()),
     };
     let job_types = &settings.worker.job_types;
-    let external = job_types.external().filter(|name| !job_types.of(name.as_str()).is_out_of_service);
+    let external = job_types.external().filter(|name| !job_types.resolve(name.as_str()).options.is_out_of_service);
     let external = external.map(|name| format!("`{name}` (external workers)"));
-    let deployed = job_types.ceilings.keys().map(|pattern| format!("deployments of `{pattern}`"));
-    let tenants = job_types.plans.keys().map(|plan| format!("tenants with the plan `{plan}`"));
+    let deployed = job_types.patterns().map(|(pattern, _)| format!("deployments of `{pattern}`"));
+    let tenants = job_types.plans().map(|(plan, _)| format!("tenants with the plan `{plan}`"));
     let types: Vec<String> = served.map(describe).chain(external).chain(deployed).chain(tenants).collect();
     let types = match types.len() {
         0 => "no type yet".to_owned(),

@@ -8,11 +8,12 @@ use jobq_config::Settings;
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::status::count;
-use jobq_hosting::{OptionsByType, options_by_type};
+use jobq_hosting::with_deployments;
 use jobq_queue::{
     Activities, Activity, Daemon, Filter, JobSummary, Overview, Status, Store, StoreError, Timestamp, TypeOverview,
     TypeStates, summary,
 };
+use jobq_worker::JobTypes;
 
 use crate::commands::list;
 use crate::commands::status::{counted, paused};
@@ -29,7 +30,7 @@ pub(super) struct Facts {
     recent: BTreeMap<String, Activity>,
     /// Up to `MAX_RUNNING` running jobs, in the order in which they started.
     running: Vec<JobSummary>,
-    options: OptionsByType,
+    job_types: JobTypes,
 }
 
 /// The window over which rates are computed.
@@ -50,7 +51,7 @@ impl Facts {
             daemons: daemons::running(store).await?,
             states: store.types().await?,
             recent: last_minute(activities),
-            options: options_by_type(store, running.iter().map(|job| &*job.job_type).collect(), settings).await?,
+            job_types: with_deployments(store, running.iter().map(|job| &*job.job_type).collect(), settings).await?,
             running,
         })
     }
@@ -173,7 +174,7 @@ impl Facts {
                 cell(job.id.as_str(), 36),
                 cell(&job.job_type, 64),
                 job.started_at.map_or("-".to_owned(), |at| short(self.now.since(at))),
-                list::attempts(job, &self.options),
+                list::attempts(job, &self.job_types),
                 cell(progress.unwrap_or_default().trim_end(), 60),
                 cell(job.worker.as_deref().unwrap_or_default(), 60),
             ]

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_config::Settings;
 use jobq_queue::{Daemon, PluginReport, PluginState, Store, StoreError, TenantName, Timestamp, TypePattern};
+use jobq_worker::ResolvedType;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -151,9 +151,9 @@ pub(crate) fn serving<'d>(job_type: &str, daemons: &'d [Daemon]) -> impl Iterato
 
 /// Returns the name under which to look for `job_type` in the reports of `daemons`. A tenant's type has no report of
 /// its own while it is idle, and `self.*` stands for it.
-pub fn report_name<'t>(job_type: &'t str, daemons: &[Daemon], settings: &Settings) -> &'t str {
-    let is_of_tenant = settings.worker.job_types.tenant_of(job_type).is_some();
-    if is_of_tenant && reported_as(job_type, daemons).is_none() { TenantName::SELF } else { job_type }
+pub(crate) fn report_name<'t>(job_type: &ResolvedType<'t>, daemons: &[Daemon]) -> &'t str {
+    let is_idle = job_type.tenant().is_some() && reported_as(job_type.name, daemons).is_none();
+    if is_idle { TenantName::SELF } else { job_type.name }
 }
 
 fn is_serving(daemon: &Daemon, job_type: &str) -> bool {
@@ -194,8 +194,13 @@ pub enum Service {
 
 impl Service {
     /// Looks up which of `daemons` serves `job_type`.
-    pub fn of(job_type: &str, daemons: &[Daemon]) -> Self {
-        let reported_as = reported_as(job_type, daemons);
+    pub fn of(job_type: &ResolvedType<'_>, daemons: &[Daemon]) -> Self {
+        Self::reported(report_name(job_type, daemons), daemons)
+    }
+
+    /// Like [`of`](Self::of), for the result of [`report_name`].
+    pub(crate) fn reported(name: &str, daemons: &[Daemon]) -> Self {
+        let reported_as = reported_as(name, daemons);
         let is_of_type = |plugin: &PluginReport| Some(&plugin.job_type) == reported_as.as_ref();
         let has_state = |state: PluginState| {
             daemons.iter().flat_map(|daemon| &daemon.plugins).any(|plugin| is_of_type(plugin) && plugin.state == state)
@@ -287,28 +292,28 @@ mod tests {
             [("a", Serving, Some("1")), ("b", Compiling, None), ("c", Broken, Some("2")), ("d", Missing, Some("3"))];
         let daemons = [daemon("one", &[]), daemon("two", &plugins)];
         for served in ["a", "c", "d"] {
-            assert_eq!(Service::of(served, &daemons), Service::Served, "{served}");
+            assert_eq!(Service::reported(served, &daemons), Service::Served, "{served}");
         }
-        assert_eq!(Service::of("b", &daemons), Service::Compiling);
+        assert_eq!(Service::reported("b", &daemons), Service::Compiling);
     }
 
     #[test]
     fn a_type_that_is_not_served_reports_what_runs() {
         let daemons = [daemon("one", &[]), daemon("two", &[("a", Serving, Some("1")), ("b", Missing, None)])];
-        let advice = Service::of("x", &daemons).advice("x").unwrap();
+        let advice = Service::reported("x", &daemons).advice("x").unwrap();
         let expected = "no running daemon serves `x`: 2 daemons are running: one serves no type; two serves `a`";
         assert_eq!(advice, expected);
-        assert!(matches!(Service::of("b", &daemons), Service::Unserved { .. }));
-        assert_eq!(Service::of("x", &[daemon("one", &[("x", Broken, None)])]), Service::Broken);
-        assert_eq!(Service::of("x", &[daemon("one", &[("x", Refused, None)])]), Service::Refused);
-        assert_eq!(Service::of("x", &[daemon("one", &[("x", Refused, Some("1"))])]), Service::Served);
-        assert_eq!(Service::of("x", &[]), Service::NoDaemon);
+        assert!(matches!(Service::reported("b", &daemons), Service::Unserved { .. }));
+        assert_eq!(Service::reported("x", &[daemon("one", &[("x", Broken, None)])]), Service::Broken);
+        assert_eq!(Service::reported("x", &[daemon("one", &[("x", Refused, None)])]), Service::Refused);
+        assert_eq!(Service::reported("x", &[daemon("one", &[("x", Refused, Some("1"))])]), Service::Served);
+        assert_eq!(Service::reported("x", &[]), Service::NoDaemon);
     }
 
     #[test]
     fn a_paused_daemon_serves_nothing() {
         let paused = Daemon { paused_at: Some(Timestamp::now()), ..daemon("one", &[("a", Serving, Some("1"))]) };
-        let advice = Service::of("a", &[paused]).advice("a").unwrap();
+        let advice = Service::reported("a", &[paused]).advice("a").unwrap();
         assert!(advice.ends_with("1 daemon is running: one is paused and claims no jobs"), "{advice}");
     }
 

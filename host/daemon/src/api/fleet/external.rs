@@ -1,15 +1,9 @@
 //! Reports whether external workers are polling for the job types assigned to them.
 
-use jobq_config::Settings;
 use jobq_queue::{Daemon, ExternalWorker, PluginReport, PluginState, Timestamp};
 
 use crate::api::format::cell::cell;
 use crate::api::format::when;
-
-/// Returns whether the type is configured for external workers.
-pub fn is_external(job_type: &str, settings: &Settings) -> bool {
-    settings.worker.job_types.of(job_type).is_external
-}
 
 /// Returns when a worker last polled for jobs of an external type. If no worker has polled yet, returns when the newest
 /// daemon started. Returns `None` if no daemon reports the type as external.

@@ -5,16 +5,17 @@ use std::collections::BTreeSet;
 use jobq_config::{Settings, suggest};
 use jobq_queue::{Daemon, JobType, Timestamp};
 use jobq_sandbox::plugins::{NotServed, PluginTypes};
+use jobq_worker::HandlerSource;
 
-use super::daemons::{Service, report_name};
-use super::external::{is_external, no_worker_warning};
+use super::daemons::Service;
+use super::external::no_worker_warning;
 use crate::api::format::cell::cell;
 use crate::api::{Code, Failure};
 
 /// The hint for a user who has no settings file.
 pub const NO_SETTINGS: &str = "run this in the queue's directory, or set `--config` or JOBQ_CONFIG";
 
-/// Returns the types that can be enqueued: those in the settings, and those named after a file in the plugin directory.
+/// Lists the types that need no deployment: those in the settings, and those named after a file in the plugin directory.
 pub fn known_types(settings: &Settings) -> Vec<String> {
     let plugins = PluginTypes::read(&settings.plugins);
     let external = settings.worker.job_types.external().map(JobType::as_str);
@@ -22,82 +23,76 @@ pub fn known_types(settings: &Settings) -> Vec<String> {
     names.into_iter().map(str::to_owned).collect()
 }
 
-/// The types that may be enqueued.
-#[derive(Clone, Debug)]
-pub enum KnownTypes {
-    /// Every type, whether or not anything serves it.
-    All,
-    /// Only the types that a daemon with the current settings would serve.
-    Only {
-        /// The names of these types.
-        names: BTreeSet<String>,
-        /// The hint on how to enqueue an unknown type, such as "`--force` enqueues it anyway".
-        force: &'static str,
-    },
-}
-
-impl KnownTypes {
-    /// Returns the types that `settings` know. `force` is the hint on how to enqueue others anyway.
-    pub fn of(settings: &Settings, force: &'static str) -> Self {
-        Self::Only { names: known_types(settings).into_iter().collect(), force }
+/// Refuses a type that has no table in the settings, no plugin file and no deployment.
+///
+/// There may be thousands of `deployed` types, so they are asked for only if necessary. `force` is the hint on how to
+/// enqueue the job anyway, such as "`--force` enqueues it anyway".
+///
+/// # Errors
+///
+/// Says why the type is unknown, and suggests a known one if there is a close match.
+pub fn require_known<'d>(
+    job_type: &JobType,
+    settings: &Settings,
+    files: &PluginTypes,
+    deployed: impl FnOnce() -> &'d BTreeSet<String>,
+    force: &str,
+) -> Result<(), Failure> {
+    let name = job_type.as_str();
+    let handler = settings.resolve(name).handler(files);
+    if handler.is_declared() {
+        return Ok(());
+    }
+    let deployed = deployed();
+    if deployed.contains(name) {
+        return Ok(());
     }
 
-    /// Adds the names of the deployed types.
-    #[must_use]
-    pub fn with_deployed(mut self, deployed: impl IntoIterator<Item = String>) -> Self {
-        if let Self::Only { names, .. } = &mut self {
-            names.extend(deployed);
-        }
-        self
+    if let Err(why @ NotServed::ServesOthers { .. }) = files.serving(name) {
+        let failure = Failure::new(Code::NotFound, why.message(name));
+        return Err(failure.hint(format!("add `[jobs.{name}]` to the settings; {force}")));
     }
-
-    /// Refuses a type that no daemon with these settings would serve. A type that the settings name passes even if its
-    /// file is missing: the file may be on another machine, or be added later.
-    pub fn require(&self, job_type: &JobType, settings: &Settings) -> Result<(), Failure> {
-        let Self::Only { names, force } = self else { return Ok(()) };
-        if names.contains(job_type.as_str()) {
-            return Ok(());
-        }
-        let served = PluginTypes::read(&settings.plugins).serving(job_type.as_str()).cloned();
-        if let Err(why @ NotServed::ServesOthers { .. }) = served {
-            let failure = Failure::new(Code::NotFound, why.message(job_type.as_str()));
-            return Err(failure.hint(format!("add `[jobs.{job_type}]` to the settings; {force}")));
-        }
+    let message = if handler == HandlerSource::Deployment {
+        format!("unknown job type `{name}`: it is not deployed")
+    } else {
         let dir = std::path::absolute(&settings.plugins.dir).unwrap_or_else(|_| settings.plugins.dir.clone());
-        let message = format!(
-            "unknown job type `{job_type}`: there is no `[jobs.{job_type}]` in the settings and no `{job_type}.js`, \
-             `.ts`, `.py` or `.wasm` in `{}`",
+        format!(
+            "unknown job type `{name}`: there is no `[jobs.{name}]` in the settings and no `{name}.js`, `.ts`, `.py` \
+             or `.wasm` in `{}`",
             dir.display()
-        );
-        let has_ceiling = settings.worker.job_types.ceiling_of(job_type.as_str()).is_some();
-        let message = if has_ceiling { format!("unknown job type `{job_type}`: it is not deployed") } else { message };
-        let hint = match suggest::closest(job_type.as_str(), names.iter().map(String::as_str)) {
-            Some(near) => format!("did you mean `{near}`? {force}"),
-            None if settings.file.is_none() => format!("there is no jobq.toml here: {NO_SETTINGS}"),
-            None => format!("`jobq plugin list` shows the known types; {force}"),
-        };
-        Err(Failure::new(Code::NotFound, message).hint(hint))
-    }
+        )
+    };
+    let mut known = deployed.clone();
+    known.extend(known_types(settings));
+    let hint = match suggest::closest(name, known.iter().map(String::as_str)) {
+        Some(near) => format!("did you mean `{near}`? {force}"),
+        None if settings.file.is_none() => format!("there is no jobq.toml here: {NO_SETTINGS}"),
+        None => format!("`jobq plugin list` shows the known types; {force}"),
+    };
+    Err(Failure::new(Code::NotFound, message).hint(hint))
 }
 
-/// Returns a hint if neither the settings nor the plugins have this type.
+/// Returns a hint if neither the settings nor the plugins have a place for this type.
 pub fn unknown_type(typed: &str, settings: &Settings) -> Option<String> {
-    let known = known_types(settings);
-    let may_be_deployed = typed.ends_with('*') || settings.worker.job_types.ceiling_of(typed).is_some();
-    if may_be_deployed || known.iter().any(|name| name == typed) {
+    if typed.ends_with('*') || !is_unknown(typed, settings) {
         return None;
     }
-    let near = suggestion(typed, &known);
+    let near = suggestion(typed, &known_types(settings));
     Some(format!("no job has the type `{}`, and nothing serves it{near}", cell(typed, 64)))
+}
+
+fn is_unknown(job_type: &str, settings: &Settings) -> bool {
+    settings.resolve(job_type).handler(&PluginTypes::read(&settings.plugins)) == HandlerSource::Unknown
 }
 
 /// Explains why no jobs of this type run, with a suggestion for a misspelt name.
 pub fn unserved(job_type: &str, running: &[Daemon], settings: &Settings, now: Timestamp) -> Option<String> {
     let quoted = cell(job_type, 64);
-    if let Some(suspension) = settings.worker.job_types.suspension_of(job_type) {
+    let resolved = settings.resolve(job_type);
+    if let Some(suspension) = resolved.suspension() {
         return Some(format!("`{quoted}` waits: {}", suspension.with_remedy()));
     }
-    match Service::of(report_name(job_type, running, settings), running) {
+    match Service::of(&resolved, running) {
         Service::Served | Service::Compiling => no_worker_warning(job_type, running, now),
         Service::Broken => Some(format!("no running daemon can load the plugin of `{quoted}`")),
         Service::Refused => Some(format!("the plugin of `{quoted}` is refused; `jobq plugin list` shows why")),
@@ -107,15 +102,10 @@ pub fn unserved(job_type: &str, running: &[Daemon], settings: &Settings, now: Ti
                 running.iter().flat_map(|daemon| &daemon.plugins).map(|plugin| plugin.job_type.clone()).collect();
             Some(format!("no running daemon serves `{quoted}`{}", suggestion(job_type, &served)))
         }
-        Service::NoDaemon
-            if is_external(job_type, settings) || settings.worker.job_types.ceiling_of(job_type).is_some() =>
-        {
-            None
+        Service::NoDaemon if is_unknown(job_type, settings) => {
+            Some(format!("nothing serves `{quoted}`{}", suggestion(job_type, &known_types(settings))))
         }
-        Service::NoDaemon => match PluginTypes::read(&settings.plugins).serving(job_type) {
-            Ok(_) | Err(NotServed::FileMissing { .. }) => None,
-            Err(_) => Some(format!("nothing serves `{quoted}`{}", suggestion(job_type, &known_types(settings)))),
-        },
+        Service::NoDaemon => None,
     }
 }
 

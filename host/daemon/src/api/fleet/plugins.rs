@@ -7,7 +7,6 @@ use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 
 use super::daemons;
-use super::external::is_external;
 use crate::api::format::instant::Instant;
 
 /// The state of a job type's plugin in one daemon. If no daemon is running, it is derived from the settings and the
@@ -108,7 +107,7 @@ impl PluginObject {
     /// Describes the plugin that a daemon with these settings would use for the type `name`.
     pub fn without_daemon(name: String, types: &PluginTypes, states: &TypeStates, settings: &Settings) -> Self {
         let file = types.file(&name);
-        let (source, state) = if is_external(&name, settings) {
+        let (source, state) = if settings.resolve(&name).options.is_external {
             (PluginSource::ExternalWorkers, ShownState::Known(PluginState::External))
         } else if settings.plugins.dir.join(&file).is_file() {
             (PluginSource::File(file), ShownState::Present)

@@ -10,7 +10,6 @@ use serde::Serialize;
 
 use super::daemons;
 use super::daemons::DaemonObject;
-use super::external::is_external;
 use super::known_types::unserved;
 use crate::api::format::instant::Instant;
 use crate::api::status::count;
@@ -118,7 +117,7 @@ impl TypeObject {
             oldest_due: overview.oldest_due.map(Instant),
             digest: newest.map(|version| version.digest.to_string()),
             paused_at: facts.states.pause_of(&name).map(|pause| Instant(pause.since)),
-            external: is_external(&name, settings),
+            external: settings.resolve(&name).options.is_external,
             deployed: facts.deployed.contains(&name),
             unserved: if overview.oldest_due.is_some() {
                 unserved(&name, &facts.daemons, settings, facts.now)

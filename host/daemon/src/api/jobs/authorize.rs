@@ -22,7 +22,7 @@ pub enum AuthorizeError {
 /// Returns the tenants that own `types`. A write that adds something to those types must
 /// [require](jobq_queue::WriteContext::required_tenants) them.
 pub fn owners<'t>(types: impl IntoIterator<Item = &'t str>, settings: &Settings) -> Vec<TenantName> {
-    let tenants = types.into_iter().filter_map(|job_type| settings.worker.job_types.tenant_of(job_type));
+    let tenants = types.into_iter().filter_map(|job_type| settings.resolve(job_type).tenant());
     let names: BTreeSet<TenantName> = tenants.map(|tenant| tenant.name.clone()).collect();
     names.into_iter().collect()
 }
@@ -59,7 +59,7 @@ pub async fn authorize_all(
 
 /// Fails if `job_type` belongs to a tenant that is suspended.
 pub(crate) fn refuse_suspended(job_type: &str, settings: &Settings) -> Result<(), Denial> {
-    match settings.worker.job_types.suspension_of(job_type) {
+    match settings.resolve(job_type).suspension() {
         Some(suspension) => Err(Denial::Suspended(suspension)),
         None => Ok(()),
     }

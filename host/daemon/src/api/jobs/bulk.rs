@@ -2,9 +2,10 @@
 //!
 //! A parsed job, tag or dependency is many times larger than its JSON, so a limit on bytes alone doesn't bound memory.
 
+use std::collections::{BTreeMap, HashSet};
 use std::fmt;
 
-use jobq_queue::NewJob;
+use jobq_queue::{JobType, NewJob};
 use jobq_worker::authorization::{Caller, Denial};
 use serde::Deserializer as _;
 use serde::de::{self, SeqAccess, Visitor};
@@ -18,7 +19,7 @@ use crate::api::format::cell::cell;
 const MAX_ENTRIES: usize = 500_000;
 
 /// Parsing stops after this many invalid jobs.
-const MAX_ERRORS: usize = 20;
+pub(crate) const MAX_ERRORS: usize = 20;
 
 /// The maximum number of characters in the error message for one job. A message may quote the job's JSON.
 const MAX_ERROR: usize = 1_000;
@@ -49,22 +50,57 @@ pub enum BulkError {
     Denied(#[from] Denial),
 }
 
+/// The jobs of a body, in order. Each is valid, or says why it isn't.
+#[derive(Debug, Default)]
+pub struct ParsedJobs(Vec<Result<NewJob, String>>);
+
+impl ParsedJobs {
+    /// Returns the types of the valid jobs, in the order in which they first appear.
+    pub(crate) fn types(&self) -> Vec<&JobType> {
+        let mut seen = HashSet::new();
+        self.0.iter().flatten().map(|job| &job.job_type).filter(|job_type| seen.insert(*job_type)).collect()
+    }
+
+    /// Returns the jobs if all are valid, and none has a type for which `rejected` gives a reason.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`BulkError::Invalid`] otherwise.
+    pub fn accept(self, rejected: &BTreeMap<JobType, String>) -> Result<Vec<NewJob>, BulkError> {
+        let mut jobs = Vec::with_capacity(self.0.len());
+        let mut errors = Vec::new();
+        for (index, parsed) in self.0.into_iter().enumerate() {
+            match parsed {
+                Ok(job) => match rejected.get(&job.job_type) {
+                    Some(reason) => errors.push((index, cell(reason, MAX_ERROR))),
+                    None => jobs.push(job),
+                },
+                Err(error) => errors.push((index, error)),
+            }
+            if errors.len() == MAX_ERRORS {
+                break;
+            }
+        }
+        if errors.is_empty() { Ok(jobs) } else { Err(BulkError::Invalid(errors)) }
+    }
+}
+
 /// Parses and validates the jobs that `caller` has sent.
 ///
 /// # Errors
 ///
-/// Fails if the body is malformed, a job is invalid or of a type that the caller may not use, or there are over
-/// `max_jobs` jobs or 500,000 tags and dependencies.
+/// Fails if the body is malformed, a job is of a type that the caller may not use, or there are over `max_jobs` jobs or
+/// 500,000 tags and dependencies.
 pub fn parse(
     body: &[u8],
     format: Format,
     max_jobs: usize,
     caller: &Caller,
     mut many: ManyJobs<'_>,
-) -> Result<Vec<NewJob>, BulkError> {
+) -> Result<ParsedJobs, BulkError> {
     let max_len = many.max_len();
     let mut jobs = Vec::new();
-    let mut errors = Vec::new();
+    let mut errors = 0;
     let mut entries = 0;
     let items = split(body, format, max_jobs.saturating_add(1))?;
     for (index, item) in items.into_iter().enumerate() {
@@ -79,21 +115,19 @@ pub fn parse(
             }
             Err(error) => Err(error),
         };
-        match job {
-            Ok(job) => {
-                entries += job.tags.iter().count() + job.after.len();
-                jobs.push(job);
-            }
-            Err(error) => errors.push((index, cell(&error, MAX_ERROR))),
+        match &job {
+            Ok(job) => entries += job.tags.iter().count() + job.after.len(),
+            Err(_) => errors += 1,
         }
+        jobs.push(job.map_err(|error| cell(&error, MAX_ERROR)));
         if entries > MAX_ENTRIES {
             return Err(BulkError::TooMany(MAX_ENTRIES, "tags and dependencies"));
         }
-        if errors.len() == MAX_ERRORS {
+        if errors == MAX_ERRORS {
             break;
         }
     }
-    if errors.is_empty() { Ok(jobs) } else { Err(BulkError::Invalid(errors)) }
+    Ok(ParsedJobs(jobs))
 }
 
 fn fields_of(item: &[u8], max_len: usize) -> Result<JobFields, String> {

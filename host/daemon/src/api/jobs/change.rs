@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jobq_queue::{
-    BulkResult, Cancelled, Cascade, Deleted, DropSteps, Id, JobRef, Payload, Retried, RetryPolicies, Selected, Status,
-    Store, StoreError, WriteContext,
+    BulkResult, Cancelled, Cascade, Deleted, DropSteps, Id, JobRef, Payload, Retried, Selected, Status, Store,
+    StoreError, WriteContext,
 };
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -80,8 +80,6 @@ pub struct Queue {
     pub store: Arc<dyn Store>,
     /// Who makes the changes.
     pub context: WriteContext,
-    /// The retry policies from the settings.
-    pub policies: Arc<RetryPolicies>,
 }
 
 /// The result of one batch, or the sum of several.
@@ -205,9 +203,9 @@ impl Change {
     }
 
     async fn batch(&self, queue: &Queue, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Batch, StoreError> {
-        let Queue { store, context, policies } = queue;
+        let Queue { store, context } = queue;
         Ok(match self {
-            Self::Retry(steps) => store.retry_many(context, jobs, from, policies.clone(), steps.clone()).await?.into(),
+            Self::Retry(steps) => store.retry_many(context, jobs, from, steps.clone()).await?.into(),
             Self::Cancel(cascade) => store.cancel_many(context, jobs, from, *cascade).await?.into(),
             Self::Delete => store.delete_many(context, jobs, from).await?.into(),
         })
@@ -254,11 +252,10 @@ pub(crate) async fn retry(
     payload: Option<Payload>,
     may_read: bool,
 ) -> Result<Status, RequestError> {
-    let policies = queue.policies.clone();
     let dropped = steps.clone();
     let retried = match payload {
-        Some(payload) => queue.store.retry_with(&queue.context, id, policies, dropped, payload).await?,
-        None => queue.store.retry(&queue.context, id, policies, dropped).await?,
+        Some(payload) => queue.store.retry_with(&queue.context, id, dropped, payload).await?,
+        None => queue.store.retry(&queue.context, id, dropped).await?,
     };
     previous_status(retried, id, &steps, may_read)
 }
@@ -282,8 +279,7 @@ pub async fn retry_together(
 
     // The store returns one result for each id that was found, in the same order.
     let found = ids.iter().flatten().cloned().collect();
-    let mut results =
-        queue.store.retry_each(&queue.context, found, queue.policies.clone(), steps.clone()).await?.into_iter();
+    let mut results = queue.store.retry_each(&queue.context, found, steps.clone()).await?.into_iter();
 
     let mut statuses = Vec::with_capacity(ids.len());
     for id in ids {

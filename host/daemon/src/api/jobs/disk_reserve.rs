@@ -11,7 +11,7 @@ use crate::api::{Failure, RequestError};
 /// database's disk is unknown, as on PostgreSQL.
 pub(crate) fn check(disk: Option<DiskSpace>, jobs: &[NewJob], settings: &Settings) -> Result<(), Denial> {
     let Some(disk) = disk else { return Ok(()) };
-    let reserve = settings.worker.job_types.default.limits.disk_reserve.bytes(disk.total);
+    let reserve = settings.worker.job_types.defaults().limits.disk_reserve.bytes(disk.total);
     // A job is written twice: to the write-ahead log, and from there to the database.
     let needed: u64 = jobs.iter().map(|job| 2 * job.payload.as_str().len() as u64).sum();
     if disk.free < reserve.saturating_add(needed) {

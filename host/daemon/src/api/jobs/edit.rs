@@ -79,7 +79,7 @@ impl EditFields {
     fn edit(&self, job_type: &str, payload: Option<String>, settings: &Settings) -> Result<Edit, Failure> {
         let job_types = &settings.worker.job_types;
         let payload = payload.map(|text| Payload::parse(text, job_types.max_payload)).transpose().map_err(usage)?;
-        let max_timeout = job_types.of(job_type).max_timeout;
+        let max_timeout = job_types.resolve(job_type).options.max_timeout;
         Ok(Edit {
             payload,
             priority: self.priority,

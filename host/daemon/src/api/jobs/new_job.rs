@@ -13,7 +13,6 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 
 use super::lookup::job_id;
-use crate::api::fleet::known_types::KnownTypes;
 use crate::api::format::parse;
 use crate::api::{Failure, RequestError};
 
@@ -156,16 +155,15 @@ impl JobFields {
 /// Builds a batch of jobs that are enqueued together.
 pub struct ManyJobs<'s> {
     pub(super) settings: &'s Settings,
-    known: &'s KnownTypes,
     /// Maps the `ref` of each earlier job in the batch to that job's id.
     refs: HashMap<String, Id>,
     accepts_ids: bool,
 }
 
 impl<'s> ManyJobs<'s> {
-    /// Starts an empty batch whose jobs are validated against `settings` and the `known` types.
-    pub fn new(settings: &'s Settings, known: &'s KnownTypes) -> Self {
-        Self { settings, known, refs: HashMap::new(), accepts_ids: false }
+    /// Starts an empty batch whose jobs are validated against `settings`.
+    pub fn new(settings: &'s Settings) -> Self {
+        Self { settings, refs: HashMap::new(), accepts_ids: false }
     }
 
     /// Allows each job in the batch to specify its own `id`. An external worker needs to know the ids of its follow-up
@@ -193,7 +191,7 @@ impl<'s> ManyJobs<'s> {
     ///
     /// # Errors
     ///
-    /// Fails if a field is invalid, the job type is unknown, or an earlier job has the same `ref`.
+    /// Fails if a field is invalid, or an earlier job has the same `ref`.
     pub(super) fn job(&mut self, mut fields: JobFields) -> Result<NewJob, Failure> {
         let id = if self.accepts_ids { fields.id.take() } else { None };
         let mut job = fields.job(fields.payload(), self.settings)?;
@@ -208,7 +206,6 @@ impl<'s> ManyJobs<'s> {
             };
             job.after.push(Dependency { parent, any_end });
         }
-        self.known.require(&job.job_type, self.settings)?;
         if let Some(name) = &fields.r#ref
             && self.refs.insert(name.clone(), job.id.clone()).is_some()
         {

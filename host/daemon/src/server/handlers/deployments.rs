@@ -22,6 +22,7 @@ use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 use crate::server::request::body::{JsonBody, RawBody};
 use crate::server::request::parameters::Parameters;
+use crate::server::request::precondition::IfMatch;
 use crate::server::response::Created;
 
 /// The most bytes of JSON in a deployment's `settings`.
@@ -112,7 +113,7 @@ pub(crate) async fn deploy(
     client: Client,
     Path(name): Path<String>,
     author: Author,
-    precondition: Precondition,
+    IfMatch(precondition): IfMatch,
     mut parameters: Parameters,
     body: RawBody<DeploymentFields>,
 ) -> Result<(HeaderMap, Created<DeployResult>), Problem> {
@@ -136,7 +137,7 @@ pub(crate) async fn restore(
     client: Client,
     Path(name): Path<String>,
     author: Author,
-    precondition: Precondition,
+    IfMatch(precondition): IfMatch,
     JsonBody(Restore { version }): JsonBody<Restore>,
 ) -> Result<(HeaderMap, Json<DeployResult>), Problem> {
     let job_type = deployable(&client, &name)?;
@@ -153,7 +154,7 @@ pub(crate) async fn delete(
     client: Client,
     Path(name): Path<String>,
     author: Author,
-    precondition: Precondition,
+    IfMatch(precondition): IfMatch,
 ) -> Result<NoContent, Problem> {
     let job_type = deployable(&client, &name)?;
     app.deployments.undeploy(&author.to_change(), &job_type, &precondition).await?;

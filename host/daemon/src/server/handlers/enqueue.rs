@@ -11,7 +11,6 @@ use jobq_worker::authorization::Caller;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::api::fleet::known_types::KnownTypes;
 use crate::api::format::parse;
 use crate::api::jobs::bulk::Format;
 use crate::api::jobs::new_job::{EnqueuedObject, JobFields};
@@ -19,7 +18,7 @@ use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::author::Author;
-use crate::server::request::batch::{Batch, are_served, known_types};
+use crate::server::request::batch::{Batch, OnUnknown, refused_types};
 use crate::server::request::body::{RawBody, require_type};
 use crate::server::request::idempotency;
 use crate::server::request::new_jobs::{Admitted, admit};
@@ -68,20 +67,15 @@ pub(crate) async fn add(
     Ok((headers, Created { is_new: object.added, object }))
 }
 
-async fn admit_one<'a>(
-    app: &'a App,
-    client: &Client,
-    force: bool,
-    body: &RawBody<JobFields>,
-) -> Result<Admitted<'a>, Problem> {
+async fn admit_one(app: &App, client: &Client, force: bool, body: &RawBody<JobFields>) -> Result<Admitted, Problem> {
     let fields = JobFields::parse(body.json()?)
         .map_err(|error| Problem::bad_request(format!("invalid request body: {error}")))?;
     let settings = app.settings();
     let caller = Caller::Client(client.token());
     caller.check_type(&fields.r#type, &settings.worker.job_types)?;
     let mut job = fields.job(fields.payload(), &settings)?;
-    if !force && !are_served(std::slice::from_ref(&job), app).await? {
-        known_types(FORCE, client, app).await?.require(&job.job_type, &settings)?;
+    if let Some((_, failure)) = refused_types(&[&job.job_type], on_unknown(force), client, app).await?.pop_first() {
+        return Err(failure.into());
     }
     for (typed, any_end) in fields.parents() {
         let parent = View::new(app, client).resolve(typed).await?;
@@ -116,18 +110,17 @@ pub(crate) async fn add_many(
     Ok((replay_headers(is_replay), Json(EnqueuedJobs { jobs })))
 }
 
-async fn admit_many<'a>(
-    app: &'a App,
+async fn admit_many(
+    app: &App,
     client: &Client,
     force: bool,
     body: RawBody<Vec<JobFields>>,
-) -> Result<Admitted<'a>, Problem> {
+) -> Result<Admitted, Problem> {
     let form = require_type(&body.headers, &["application/x-ndjson", "application/json"])?;
     let format = if form == "application/json" { Format::Array } else { Format::Lines };
     let caller = Caller::Client(client.token());
     let batch = Batch { body: body.bytes, format, caller: caller.clone() };
-    let mut jobs =
-        if force { batch.parse_among(KnownTypes::All, app).await? } else { batch.parse(FORCE, client, app).await? };
+    let mut jobs = batch.parse(on_unknown(force), client, app).await?;
     let trace = trace_of(&body.headers);
     for job in &mut jobs {
         if job.trace_parent.is_none() {
@@ -135,6 +128,10 @@ async fn admit_many<'a>(
         }
     }
     admit(app, &caller, jobs).await
+}
+
+const fn on_unknown(force: bool) -> OnUnknown {
+    if force { OnUnknown::Accept } else { OnUnknown::Refuse(FORCE) }
 }
 
 /// Returns the size limit of a bulk request's body in bytes: `MAX_BULK`, or `max_payload` if that is larger.

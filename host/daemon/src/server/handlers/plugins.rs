@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use jobq_config::Settings;
-use jobq_hosting::options_by_type;
+use jobq_hosting::with_deployments;
 use jobq_queue::{JobType, TypePattern, VersionRecord};
 use jobq_worker::JobTypeOptions;
 use schemars::JsonSchema;
@@ -106,10 +106,10 @@ pub(crate) async fn plugins(
     }
 
     let names = visible.iter().map(|object| named.unwrap_or(&object.r#type)).collect();
-    let options = options_by_type(&*app.reads, names, &settings).await?;
+    let job_types = with_deployments(&*app.reads, names, &settings).await?;
     let plugin = |object: PluginObject| {
         let name = named.unwrap_or(&object.r#type);
-        let options = options.get(name).unwrap_or(settings.worker.job_types.of(name));
+        let options = job_types.resolve(name).options;
         let grants = grants(name, options, &settings);
         Plugin { grants, limits: limits(options), versions: versions(&object.r#type, &records), object }
     };

@@ -88,7 +88,7 @@ pub(crate) async fn put(
     refuse_suspended(&fields.r#type, &settings)?;
     let spec = fields.spec(&name, &settings)?;
     let job_type = JobType::parse(&spec.job_type).map_err(|error| Problem::bad_request(error.to_string()))?;
-    if !settings.names(job_type.as_str()) && !app.gate.has_handler(&job_type).await? {
+    if !app.gate.is_known(&job_type).await? {
         return Err(
             Problem::not_found(format!("`{job_type}` has no handler")).hint("check its name, or deploy it first")
         );

@@ -103,7 +103,7 @@ pub(crate) async fn pause(
 ) -> Result<Json<PauseObject>, Problem> {
     let scope = scope(&client, &job_type)?;
     if let PauseScope::Type(job_type) = &scope
-        && !app.gate.has_handler(job_type).await?
+        && !app.gate.is_known(job_type).await?
     {
         require_known_to_pause(job_type, client.types(), &app.settings(), &*app.reads).await?;
     }

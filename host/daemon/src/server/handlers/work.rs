@@ -11,6 +11,7 @@ use axum::response::NoContent;
 use jobq_config::{Role, Settings, suggest};
 use jobq_queue::model::page_size::fitting;
 use jobq_queue::{Id, JobType, Store, StoreError};
+use jobq_sandbox::plugins::PluginTypes;
 use jobq_worker::authorization::Caller;
 use jobq_worker::{ExternalJob, LeaseEndReason, Report, Reported, Wanted};
 use schemars::JsonSchema;
@@ -18,8 +19,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::work_lease::WorkLease;
-use crate::api::fleet::external::is_external;
-use crate::api::fleet::known_types::known_types;
 use crate::api::format::instant::{Instant, millis};
 use crate::api::format::parse;
 use crate::api::jobs::bulk::Format;
@@ -29,7 +28,7 @@ use crate::server::paged::{LaterPages, Paged};
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::author::Author;
-use crate::server::request::batch::Batch;
+use crate::server::request::batch::{Batch, OnUnknown};
 use crate::server::request::body::JsonBody;
 use crate::server::request::new_jobs::{Admitted, admit};
 use crate::server::request::parameters::Parameters;
@@ -234,11 +233,11 @@ fn claimable_types(names: &[String], client: &Client, settings: &Settings) -> Re
 /// Checks that a type is configured for external workers.
 fn external(name: &str, client: &Client, settings: &Settings) -> Result<JobType, Problem> {
     let job_type = JobType::parse(name).map_err(|error| Problem::bad_request(error.to_string()))?;
-    if is_external(name, settings) {
+    let resolved = settings.resolve(name);
+    if resolved.options.is_external {
         return Ok(job_type);
     }
-    let known = known_types(settings);
-    if known.iter().any(|known| known == name) {
+    if resolved.handler(&PluginTypes::read(&settings.plugins)).is_declared() {
         let problem = Problem::bad_request(format!("jobs of type `{name}` are run by a plugin in the daemon"));
         return Err(problem.hint(format!(
             "to run them in external workers, set `handler = \"external\"` in [jobs.{name}] of jobq.toml"
@@ -431,8 +430,8 @@ pub(crate) struct CompleteBody {
 /// external job type, plus the size limit for follow-up jobs.
 pub(crate) fn max_completion(settings: &Settings) -> usize {
     let job_types = &settings.worker.job_types;
-    let result = job_types.external().map(|name| job_types.of(name.as_str()).limits.max_result).max();
-    result.unwrap_or(job_types.default.limits.max_result).saturating_add(max_follow_ups(settings))
+    let result = job_types.external().map(|name| job_types.resolve(name.as_str()).options.limits.max_result).max();
+    result.unwrap_or(job_types.defaults().limits.max_result).saturating_add(max_follow_ups(settings))
 }
 
 /// The maximum size of the follow-ups in one request, in bytes.
@@ -464,13 +463,13 @@ pub(super) fn json_text(value: Option<Box<RawValue>>) -> String {
 
 /// Parses and admits the follow-up jobs of a step or an attempt. They are checked before the write, because one
 /// invalid job would fail the whole transaction.
-pub(super) async fn follow_ups<'a>(
+pub(super) async fn follow_ups(
     array: Option<&RawValue>,
     lease: &jobq_queue::Lease,
     step: Option<&str>,
-    app: &'a App,
+    app: &App,
     client: &Client,
-) -> Result<Admitted<'a>, Problem> {
+) -> Result<Admitted, Problem> {
     let array = array.map_or("[]", RawValue::get);
     let is_empty = serde_json::from_str::<[(); 0]>(array).is_ok();
     if is_empty {
@@ -479,7 +478,7 @@ pub(super) async fn follow_ups<'a>(
     client.check(Role::Enqueue)?;
     let caller = Caller::Worker(client.token());
     let batch = Batch { body: array.to_owned().into(), format: Format::Array, caller: caller.clone() };
-    let jobs = batch.parse("add it to jobq.toml", client, app).await?;
+    let jobs = batch.parse(OnUnknown::Refuse("add it to jobq.toml"), client, app).await?;
 
     let problem = match admit(app, &caller, jobs).await {
         Ok(admitted) => return Ok(admitted),

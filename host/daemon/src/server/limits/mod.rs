@@ -1,6 +1,5 @@
-//! Limits on what clients can use: connections, memory and room in the queue.
+//! Limits on what clients can use: connections and memory.
 
-pub(crate) mod backlog;
 pub(crate) mod capacity;
 pub(crate) mod quota;
 pub(crate) mod unsent;

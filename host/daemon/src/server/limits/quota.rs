@@ -76,7 +76,12 @@ impl Quota {
     }
 
     fn own(&self, token: &str, share: u32) -> Arc<Semaphore> {
-        self.by_token.lock().entry(token.to_owned()).or_insert_with(|| semaphore(share)).clone()
+        let mut by_token = self.by_token.lock();
+        if !by_token.contains_key(token) {
+            // Tenants come and go. A semaphore that no request holds or waits for is as good as a new one.
+            by_token.retain(|_, semaphore| Arc::strong_count(semaphore) > 1);
+        }
+        by_token.entry(token.to_owned()).or_insert_with(|| semaphore(share)).clone()
     }
 }
 
@@ -95,5 +100,16 @@ mod tests {
         let held: Vec<Vec<Permit>> = (0..7).map(|number| take_all(&format!("tenant:t{number}"))).collect();
         assert_eq!(Vec::from_iter(held.iter().map(Vec::len)), [16, 16, 16, 16, 16, 16, 0]);
         assert_eq!(take_all("operator").len(), 32);
+    }
+
+    #[test]
+    fn a_token_is_forgotten_unless_it_holds_units() {
+        let quota = Quota::new(8);
+        let _held = quota.try_acquire(Some("tenant:busy"), 1).unwrap();
+        for number in 0..100 {
+            quota.try_acquire(Some(&format!("tenant:t{number}")), 1).unwrap();
+        }
+        assert_eq!(quota.by_token.lock().len(), 2);
+        assert!(quota.try_acquire(Some("tenant:busy"), 1).is_none());
     }
 }

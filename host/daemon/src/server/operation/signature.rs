@@ -10,7 +10,6 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponseParts, NoContent};
-use jobq_hosting::Precondition;
 use schemars::JsonSchema;
 
 use super::Operation;
@@ -20,6 +19,7 @@ use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 use crate::server::request::body::{JsonBody, RawBody};
 use crate::server::request::parameters::Parameters;
+use crate::server::request::precondition::IfMatch;
 use crate::server::response::{Created, Events, IfReadable, JsonOrEvents};
 
 /// A request handler whose argument and return types determine its entry in the OpenAPI document.
@@ -65,7 +65,7 @@ impl Input for Client {}
 impl Input for HeaderMap {}
 impl Input for Parameters {}
 
-impl Input for Precondition {
+impl Input for IfMatch {
     fn describe(operation: Operation) -> Operation {
         operation
             .header("If-Match", "Fail with 412 unless this is the `digest` of the type's newest version.")

@@ -1,74 +1,92 @@
 //! Parses the jobs of a bulk request, or the follow-up jobs of a worker, and refuses those of unknown types.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::body::Bytes;
-use jobq_queue::{JobType, NewJob, TypePattern};
+use jobq_queue::{JobType, NewJob, StoreError, TypePattern};
+use jobq_sandbox::plugins::PluginTypes;
 use jobq_worker::authorization::Caller;
 
 use super::access::Client;
-use crate::api::fleet::known_types::KnownTypes;
-use crate::api::jobs::bulk::{self, Format};
+use crate::api::Failure;
+use crate::api::fleet::known_types::require_known;
+use crate::api::jobs::bulk::{self, Format, MAX_ERRORS};
 use crate::api::jobs::new_job::ManyJobs;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 
 /// Jobs as they were sent.
-#[derive(Clone)]
 pub(crate) struct Batch {
     pub(crate) body: Bytes,
     pub(crate) format: Format,
     pub(crate) caller: Caller,
 }
 
-impl Batch {
-    /// Parses the jobs, and checks that their types are known. `remedy` is the hint for one that isn't.
-    ///
-    /// There may be thousands of deployed types, so they are listed only to explain an error.
-    pub(crate) async fn parse(self, remedy: &'static str, client: &Client, app: &App) -> Result<Vec<NewJob>, Problem> {
-        if let Ok(jobs) = self.clone().parse_among(KnownTypes::All, app).await
-            && are_served(&jobs, app).await?
-        {
-            return Ok(jobs);
-        }
-        self.parse_among(known_types(remedy, client, app).await?, app).await
-    }
+/// What to do with a job whose type is unknown.
+#[derive(Clone, Copy)]
+pub(crate) enum OnUnknown {
+    Accept,
+    /// Refuse it, with this hint.
+    Refuse(&'static str),
+}
 
-    /// Parses jobs of the `known` types. A large body can take a second, so this uses a blocking thread.
-    pub(crate) async fn parse_among(self, known: KnownTypes, app: &App) -> Result<Vec<NewJob>, Problem> {
+impl Batch {
+    /// Parses the jobs. A large body can take a second, so this uses a blocking thread.
+    pub(crate) async fn parse(self, on_unknown: OnUnknown, client: &Client, app: &App) -> Result<Vec<NewJob>, Problem> {
         let Self { body, format, caller } = self;
         let settings = app.settings();
         let parse = move || {
-            let mut many = ManyJobs::new(&settings, &known);
+            let mut many = ManyJobs::new(&settings);
             if matches!(caller, Caller::Worker(_)) {
                 many = many.accepting_ids();
             }
             bulk::parse(&body, format, caller.rights().max_jobs, &caller, many)
         };
-        Ok(tokio::task::spawn_blocking(parse).await??)
+        let parsed = tokio::task::spawn_blocking(parse).await??;
+
+        let refused = refused_types(&parsed.types(), on_unknown, client, app).await?;
+        let reasons = refused.into_iter().map(|(job_type, failure)| (job_type, failure.in_one_line())).collect();
+        Ok(parsed.accept(&reasons)?)
     }
 }
 
-/// Returns whether the type of each job has a table in the settings, a plugin file or a deployment.
-pub(crate) async fn are_served(jobs: &[NewJob], app: &App) -> Result<bool, Problem> {
+/// Returns the first 20 of `types` that are refused as unknown, each with its error.
+///
+/// This refuses nothing to a token that is limited to some types, because the error could suggest a name that the token
+/// may not see. Its types are checked when its jobs are admitted.
+pub(crate) async fn refused_types(
+    types: &[&JobType],
+    on_unknown: OnUnknown,
+    client: &Client,
+    app: &App,
+) -> Result<BTreeMap<JobType, Failure>, StoreError> {
+    let mut refused = BTreeMap::new();
+    let OnUnknown::Refuse(remedy) = on_unknown else { return Ok(refused) };
+    if client.is_limited() || are_known(types, app).await? {
+        return Ok(refused);
+    }
+
+    // The daemon may have yet to notice a file that was just added, so this reads the directory.
     let settings = app.settings();
-    let types: BTreeSet<&JobType> = jobs.iter().map(|job| &job.job_type).collect();
+    let files = PluginTypes::read(&settings.plugins);
+    let deployed = app.reads.deployed_types(TypePattern::any()).await?;
+    let deployed: BTreeSet<String> = deployed.iter().map(|version| version.job_type.to_string()).collect();
+    for &job_type in types {
+        if let Err(failure) = require_known(job_type, &settings, &files, || &deployed, remedy) {
+            refused.insert(job_type.clone(), failure);
+        }
+        if refused.len() == MAX_ERRORS {
+            break;
+        }
+    }
+    Ok(refused)
+}
+
+async fn are_known(types: &[&JobType], app: &App) -> Result<bool, StoreError> {
     for job_type in types {
-        if !settings.names(job_type.as_str()) && !app.gate.has_handler(job_type).await? {
+        if !app.gate.is_known(job_type).await? {
             return Ok(false);
         }
     }
     Ok(true)
-}
-
-/// Returns the types that may be enqueued. For a token that is limited to some types, every type counts as known,
-/// because the error for an unknown type could suggest a name that the token may not see. The token's own list of types
-/// is checked separately.
-pub(crate) async fn known_types(remedy: &'static str, client: &Client, app: &App) -> Result<KnownTypes, Problem> {
-    if client.is_limited() {
-        return Ok(KnownTypes::All);
-    }
-    let deployed = app.reads.deployed_types(TypePattern::any()).await?;
-    Ok(KnownTypes::of(&app.settings(), remedy)
-        .with_deployed(deployed.iter().map(|version| version.job_type.to_string())))
 }

@@ -115,10 +115,10 @@ pub(crate) async fn read_deployment(
 
 fn max_code(client: &Client, job_types: &JobTypes) -> usize {
     if let Some(tenant) = client.tenant() {
-        return job_types.ceiling_of(tenant.types().as_str()).map_or(0, |(_, plan)| plan.max_code);
+        return job_types.resolve(tenant.types().as_str()).ceiling().map_or(0, |(_, plan)| plan.max_code);
     }
-    let covered = job_types.ceilings.iter().filter(|(pattern, _)| !client.types_within((*pattern).clone()).is_empty());
-    let ceilings = covered.map(|(_, ceiling)| ceiling).chain(job_types.plans.values());
+    let covered = job_types.patterns().filter(|(pattern, _)| !client.types_within((*pattern).clone()).is_empty());
+    let ceilings = covered.map(|(_, ceiling)| ceiling).chain(job_types.plans().map(|(_, plan)| plan));
     ceilings.map(|ceiling| ceiling.max_code).max().unwrap_or(0)
 }
 

@@ -58,7 +58,7 @@ pub(crate) async fn guard(State(app): State<Arc<App>>, request: Request, next: N
 /// Identifies the sender of a request. A token that this daemon doesn't know may be one that another has just issued.
 async fn identify(app: &App, head: &Parts, settings: &Settings) -> Result<Client, Problem> {
     let client = Client::of(&head.headers, head.extensions.get(), settings);
-    let may_be_tenant = head.headers.contains_key(AUTHORIZATION) && !settings.worker.job_types.plans.is_empty();
+    let may_be_tenant = head.headers.contains_key(AUTHORIZATION) && settings.worker.job_types.has_plans();
     if client != Client::Anonymous || !may_be_tenant {
         return Ok(client);
     }

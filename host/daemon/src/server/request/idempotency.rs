@@ -42,7 +42,7 @@ pub(crate) async fn enqueue(
     app: &App,
     author: &Author,
     key: Option<RequestKey>,
-    jobs: Result<Admitted<'_>, Problem>,
+    jobs: Result<Admitted, Problem>,
     lock_timeout: Option<Duration>,
 ) -> Result<(Vec<Enqueued>, bool), Problem> {
     let response = match jobs {

@@ -12,28 +12,20 @@ use crate::api::jobs::authorize::{AuthorizeError, authorize_all};
 use crate::api::jobs::bulk::BulkError;
 use crate::api::jobs::disk_reserve;
 use crate::server::app::App;
-use crate::server::limits::backlog::Reservation;
 use crate::server::problem::Problem;
 
 /// Jobs that may be enqueued.
 #[derive(Default)]
-pub(crate) struct Admitted<'a> {
+pub(crate) struct Admitted {
     pub(crate) jobs: Vec<NewJob>,
-    /// Their room under `max_pending`. Keep it until they have been written.
-    pub(crate) room: Rooms<'a>,
+    /// Their room under the `max_pending` of the server and of each pattern. Keep it until they have been written.
+    pub(crate) room: Vec<Room>,
     /// The tenants that own their types.
     pub(crate) tenants: Vec<TenantName>,
 }
 
-/// Room under the `max_pending` of the server, and under that of each pattern.
-#[derive(Default)]
-pub(crate) struct Rooms<'a> {
-    _server: Option<Reservation<'a>>,
-    _patterns: Vec<Room>,
-}
-
 /// Authorises `jobs`, and reserves room for them in the queue.
-pub(crate) async fn admit<'a>(app: &'a App, caller: &Caller, jobs: Vec<NewJob>) -> Result<Admitted<'a>, Problem> {
+pub(crate) async fn admit(app: &App, caller: &Caller, jobs: Vec<NewJob>) -> Result<Admitted, Problem> {
     let settings = app.settings();
     let token = if let Caller::Client(token) = caller { Some(token.name.as_str()) } else { None };
     let tenants = app.tenants_of(token, jobs.iter().map(|job| job.job_type.as_str()));
@@ -41,14 +33,25 @@ pub(crate) async fn admit<'a>(app: &'a App, caller: &Caller, jobs: Vec<NewJob>) 
     if matches!(caller, Caller::Client(_)) && settings.queue.database.file().is_some() {
         disk_reserve::check(app.gate.disk().await, &jobs, &settings)?;
     }
-    let mut room = None;
+    let mut room = Vec::new();
     if caller.rights().is_bound_by_max_pending
         && let Some(limit) = settings.server.max_pending
     {
-        room = Some(app.backlog.reserve(app.reads.clone(), jobs.len() as u64, limit).await?);
+        room.push(reserve_in_queue(app, jobs.len() as u64, limit).await?);
     }
-    let patterns = reserve_in_patterns(app, caller, &jobs).await?;
-    Ok(Admitted { jobs, room: Rooms { _server: room, _patterns: patterns }, tenants })
+    room.extend(reserve_in_patterns(app, caller, &jobs).await?);
+    Ok(Admitted { jobs, room, tenants })
+}
+
+async fn reserve_in_queue(app: &App, jobs: u64, limit: u64) -> Result<Room, Problem> {
+    if let Some(room) = app.backlog.reserve(&*app.reads, jobs, limit).await? {
+        return Ok(room);
+    }
+    let detail = format!(
+        "the queue has no room for {jobs} more: `max_pending` in [server] of jobq.toml allows {limit} waiting jobs"
+    );
+    let hint = if jobs > limit { "split the request" } else { "try again later" };
+    Err(Problem::too_many_requests(detail, 5).hint(hint))
 }
 
 async fn reserve_in_patterns(app: &App, caller: &Caller, jobs: &[NewJob]) -> Result<Vec<Room>, GateError> {

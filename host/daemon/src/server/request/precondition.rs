@@ -7,13 +7,16 @@ use jobq_hosting::Precondition;
 
 use crate::server::problem::Problem;
 
-impl<S: Sync> FromRequestParts<S> for Precondition {
+/// The precondition in a request's headers.
+pub(crate) struct IfMatch(pub(crate) Precondition);
+
+impl<S: Sync> FromRequestParts<S> for IfMatch {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
         let headers = &parts.headers;
         let if_match = if headers.contains_key(IF_MATCH) { Some(tags(headers, IF_MATCH)) } else { None };
-        Ok(Self { if_match, if_none_match: tags(headers, IF_NONE_MATCH) })
+        Ok(Self(Precondition { if_match, if_none_match: tags(headers, IF_NONE_MATCH) }))
     }
 }
 

@@ -44,6 +44,7 @@ fn selected_patterns(app: &App, client: &Client, filter: &Filter) -> Result<BTre
     let wanted = TypePattern::parse(filter.job_type.as_deref().unwrap_or("*"));
     let selected = client.types_within(wanted.map_err(|error| Problem::bad_request(error.to_string()))?);
     let settings = app.settings();
-    let inside = settings.worker.job_types.ceilings.keys().filter(|pattern| selected.contains(pattern.as_str()));
+    let patterns = settings.worker.job_types.patterns().map(|(pattern, _)| pattern);
+    let inside = patterns.filter(|pattern| selected.contains(pattern.as_str()));
     Ok(selected.iter().chain(inside).cloned().collect())
 }

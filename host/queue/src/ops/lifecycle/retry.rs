@@ -6,7 +6,7 @@ use crate::model::manual_change::retry_detail;
 use crate::ops::set_aside;
 use crate::policy::rerun;
 use crate::sql::{Result, Sql, Tx, sql};
-use crate::{BulkResult, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, Status};
+use crate::{BulkResult, DropSteps, Event, Id, JobRef, Retried, Status, limit_after_retry};
 
 const RETRY: Sql = sql!(
     r#"
@@ -15,25 +15,19 @@ const RETRY: Sql = sql!(
     WHERE seq = $1"#
 );
 
-pub(crate) async fn one(tx: &dyn Tx, id: &Id, policies: &RetryPolicies, steps: &DropSteps) -> Result<Retried> {
-    retry(tx, Target::by_id(tx, id).await?, policies, steps).await
+pub(crate) async fn one(tx: &dyn Tx, id: &Id, steps: &DropSteps) -> Result<Retried> {
+    retry(tx, Target::by_id(tx, id).await?, steps).await
 }
 
-pub(crate) async fn each(tx: &dyn Tx, ids: &[Id], policies: &RetryPolicies, steps: &DropSteps) -> Result<Vec<Retried>> {
+pub(crate) async fn each(tx: &dyn Tx, ids: &[Id], steps: &DropSteps) -> Result<Vec<Retried>> {
     let mut results = Vec::with_capacity(ids.len());
     for id in ids {
-        results.push(one(tx, id, policies, steps).await?);
+        results.push(one(tx, id, steps).await?);
     }
     Ok(results)
 }
 
-pub(crate) async fn many(
-    tx: &dyn Tx,
-    jobs: &[JobRef],
-    from: &[Status],
-    policies: &RetryPolicies,
-    steps: &DropSteps,
-) -> Result<BulkResult> {
+pub(crate) async fn many(tx: &dyn Tx, jobs: &[JobRef], from: &[Status], steps: &DropSteps) -> Result<BulkResult> {
     let mut result = BulkResult::default();
     for &job in jobs {
         let target = Target::selected(tx, job, from).await?;
@@ -42,7 +36,7 @@ pub(crate) async fn many(
             result.key_taken += 1;
             continue;
         }
-        match retry(tx, target, policies, steps).await? {
+        match retry(tx, target, steps).await? {
             Retried::From(_) => result.moved += 1,
             Retried::KeyTaken(_) => result.key_taken += 1,
             Retried::NoStep(_) | Retried::HiddenBy(_) => result.no_step += 1,
@@ -52,8 +46,8 @@ pub(crate) async fn many(
     Ok(result)
 }
 
-async fn retry(tx: &dyn Tx, target: Option<Target>, policies: &RetryPolicies, steps: &DropSteps) -> Result<Retried> {
-    let Some(Target { job, id, job_type, status, attempts, max_attempts, .. }) = target else {
+async fn retry(tx: &dyn Tx, target: Option<Target>, steps: &DropSteps) -> Result<Retried> {
+    let Some(Target { job, id, status, attempts, max_attempts, .. }) = target else {
         return Ok(Retried::NotFound);
     };
     if status.after(Event::Retry).is_none() {
@@ -71,7 +65,7 @@ async fn retry(tx: &dyn Tx, target: Option<Target>, policies: &RetryPolicies, st
     }
 
     steps::drop_for_retry(tx, job, steps).await?;
-    let max_attempts = policies.of(&job_type).limit_for_retry(attempts, max_attempts);
+    let max_attempts = limit_after_retry(max_attempts, attempts);
     set_aside::naming(tx, job, tx.execute_on(1, RETRY, &[&job, &max_attempts])).await?;
     // If the job's handler was waiting for other jobs, remove the dependencies that the wait added, because the next
     // attempt may not wait for those jobs. If it does wait for them, the dependencies are added again.

@@ -20,7 +20,7 @@ use super::invariants::{Fact, Oracle};
 use super::operation::{Bulk, Condition, MINUTE, Operation, Pick, Route, START_WITHIN, Spec, TYPES, Work};
 use super::reads;
 use super::stop::{Checked, Stop, ensure};
-use crate::store::{job_type, line, policies, receipt};
+use crate::store::{job_type, line, receipt};
 
 const START: Timestamp = Timestamp::from_millis(1_800_000_000_000);
 const SCHEDULES: [&str; 2] = ["hourly", "nightly"];
@@ -503,8 +503,8 @@ impl Run {
             Some(name) => DropSteps::From(step_name(name)),
         };
         let retried = match new_payload.then(|| self.payload()) {
-            Some(payload) => self.store.retry_with(WriteContext::local(), &id, policies(), steps, payload).await?,
-            None => self.store.retry(WriteContext::local(), &id, policies(), steps).await?,
+            Some(payload) => self.store.retry_with(WriteContext::local(), &id, steps, payload).await?,
+            None => self.store.retry(WriteContext::local(), &id, steps).await?,
         };
         let ids: Vec<Id> = matches!(self.noted(retried), Retried::From(_)).then_some(id).into_iter().collect();
         for id in &ids {
@@ -528,9 +528,7 @@ impl Run {
                 Fact::Cancelled(if result.moved > 0 { selected.first } else { Vec::new() })
             }
             Bulk::Retry => {
-                self.note(
-                    &store.retry_many(WriteContext::local(), selected.jobs, from, policies(), DropSteps::None).await?,
-                );
+                self.note(&store.retry_many(WriteContext::local(), selected.jobs, from, DropSteps::None).await?);
                 for id in &selected.first {
                     if store
                         .find(id)

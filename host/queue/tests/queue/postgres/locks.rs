@@ -18,7 +18,7 @@ use tokio_postgres::Client;
 use super::external::connect;
 use super::{options, options_at, sharing, url};
 use crate::store::signals::wait;
-use crate::store::{Queue, claim, job, keyed, line, policies, receipt};
+use crate::store::{Queue, claim, job, keyed, line, receipt};
 
 /// Returns a queue, and an application's connection that has the queue's schema as its search path.
 pub(super) async fn with_application() -> (Queue, Client) {
@@ -89,7 +89,7 @@ async fn retried_parent(queue: &Queue, child: NewJob) -> (Id, Id) {
     let child = queue.add(NewJob { after: child_of(&parent).after, ..child }).await;
     queue.store.cancel(WriteContext::local(), &parent).await.unwrap();
     queue.claim(1).await;
-    queue.store.retry(WriteContext::local(), &parent, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &parent, DropSteps::None).await.unwrap();
     (parent, child)
 }
 
@@ -297,7 +297,7 @@ async fn a_child_whose_parent_ends_during_its_retry_is_not_left_blocked() {
     let (parent, child) = retried_parent(&queue, job("work")).await;
     close_gate(&application, "jobs__changes", "new.action = 'retried'").await;
     let id = child.clone();
-    let retry = tokio::spawn(async move { other.retry(WriteContext::local(), &id, policies(), DropSteps::None).await });
+    let retry = tokio::spawn(async move { other.retry(WriteContext::local(), &id, DropSteps::None).await });
     until_at_gate(&application).await;
     queue.store.cancel(WriteContext::local(), &parent).await.unwrap();
     queue.claim(1).await;

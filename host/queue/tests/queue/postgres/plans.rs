@@ -18,7 +18,7 @@ use super::options_at;
 use crate::store::deployments::deployment;
 use crate::store::put_schedule::new_schedule;
 use crate::store::type_patterns::{pattern, quota};
-use crate::store::{DAY, EXPIRED, HOUR, claim, failure, job, job_type, keyed, policies, receipt};
+use crate::store::{DAY, EXPIRED, HOUR, claim, failure, job, job_type, keyed, receipt};
 
 /// Server options that log the plan of every statement.
 const EXPLAIN: &str = "-c session_preload_libraries=auto_explain -c auto_explain.log_min_duration=0 \
@@ -103,7 +103,7 @@ pub(super) async fn run_every_operation(store: &PostgresStore) {
     store.snooze(WriteContext::local(), receipt(&claimed[4]), DAY).await.unwrap();
     store.requeue(receipt(&claimed[5])).await.unwrap();
     store.unclaim(vec![claimed[6].lease.clone()]).await.unwrap();
-    store.retry(WriteContext::local(), &claimed[3].id, policies(), DropSteps::All).await.unwrap();
+    store.retry(WriteContext::local(), &claimed[3].id, DropSteps::All).await.unwrap();
     store.edit(WriteContext::local(), &claimed[3].id, Edit { priority: Some(5), ..Edit::default() }).await.unwrap();
     store.waits(&claimed[4].id).await.unwrap();
     store.cancel(WriteContext::local(), &claimed[4].id).await.unwrap();

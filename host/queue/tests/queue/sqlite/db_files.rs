@@ -164,7 +164,7 @@ async fn an_intact_older_copy_over_the_file_is_noticed() {
 #[test]
 async fn a_reset_of_the_sequence_is_named_beside_an_older_copy() {
     let file = File::new();
-    file.store().enqueue(vec![job("work")]).await.unwrap();
+    file.store().enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     let store = file.store();
     // The writer looks at the database after its first call, and the second call shows that it has done so.
     for _ in 0..2 {
@@ -179,7 +179,7 @@ async fn a_reset_of_the_sequence_is_named_beside_an_older_copy() {
 
     store.close().await;
     let restarted = file.store();
-    restarted.enqueue(vec![job("work")]).await.unwrap();
+    restarted.enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
     assert_eq!(restarted.claim(crate::store::claim("work", 9)).await.unwrap().jobs.len(), 1);
 }
 

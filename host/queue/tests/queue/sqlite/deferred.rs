@@ -9,7 +9,7 @@ use jobq_queue::{Claims, DropSteps, Due, Filter, NewJob, Next, Status, Timestamp
 use rusqlite::Connection;
 
 use super::File;
-use crate::store::{DAY, HOUR, MayHaveMore, claim, due_in, failure, job, next_in, policies, receipt};
+use crate::store::{DAY, HOUR, MayHaveMore, claim, due_in, failure, job, next_in, receipt};
 
 async fn claimed(store: &Arc<SqliteStore>, slots: usize) -> Claims {
     store.claim(claim("work", slots)).await.unwrap()
@@ -47,7 +47,7 @@ async fn exactly_jobs_due_later_are_deferred() {
     store.fail(WriteContext::local(), receipt(&jobs[1]), failure(Next::Retry(DAY))).await.unwrap();
     store.snooze(WriteContext::local(), receipt(&jobs[2]), DAY).await.unwrap();
     assert_eq!(deferred(), 4);
-    store.retry(WriteContext::local(), &jobs[1].id, policies(), DropSteps::None).await.unwrap();
+    store.retry(WriteContext::local(), &jobs[1].id, DropSteps::None).await.unwrap();
     assert_eq!(deferred(), 3);
     let jobs = claimed(&store, 9).await.jobs;
     assert_eq!(jobs.len(), 2);

@@ -2,7 +2,7 @@
 
 use jobq_queue::{CancelledBy, Dependency, DropSteps, Id, NewJob, Status, WriteContext};
 
-use super::{Queue, job, policies, receipt};
+use super::{Queue, job, receipt};
 
 fn after(parent: &Id, any_end: bool) -> NewJob {
     NewJob { after: vec![Dependency { parent: parent.clone(), any_end }], ..job("work") }
@@ -26,11 +26,11 @@ async fn a_retried_parent_revives_no_job_whose_clean_up_has_started() {
                 .unwrap();
         }
 
-        queue.store.retry(WriteContext::local(), &parent.id, policies(), DropSteps::None).await.unwrap();
+        queue.store.retry(WriteContext::local(), &parent.id, DropSteps::None).await.unwrap();
         queue.claim(9).await;
         assert_eq!(queue.job(&sibling).await.status, Status::Pending);
         assert_eq!(queue.job(&child).await.cancelled_by, Some(CancelledBy::Queue));
-        queue.store.retry(WriteContext::local(), &child, policies(), DropSteps::None).await.unwrap();
+        queue.store.retry(WriteContext::local(), &child, DropSteps::None).await.unwrap();
         assert_eq!(queue.job(&child).await.status, Status::Pending);
     }
 }

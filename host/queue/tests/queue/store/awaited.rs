@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::signals::{self, first_of};
 use super::steps::{begin, finished};
-use super::{HOUR, Queue, claim, failure, job, job_type, keyed, policies, receipt};
+use super::{HOUR, Queue, claim, failure, job, job_type, keyed, receipt};
 
 /// A job of type `child` that runs after `parent`, however that ends.
 fn after(parent: &Id) -> NewJob {
@@ -91,7 +91,7 @@ async fn the_parent_wakes_after_its_last_child_and_keeps_the_outcome() {
     assert_eq!((woken.attempt, jobs(wait(&queue, &woken, &ids).await)), (1, expected.clone()));
 
     // The wait is over, so a retried child neither blocks the parent nor changes what it saw.
-    queue.store.retry(WriteContext::local(), &b, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &b, DropSteps::None).await.unwrap();
     queue.store.requeue(receipt(&woken)).await.unwrap();
     assert_eq!(jobs(wait(&queue, &queue.claim(1).await[0], &ids).await), expected);
 }
@@ -180,7 +180,7 @@ async fn a_finished_child_forms_a_cycle_only_once_it_is_retried() {
     assert_eq!(claim_children(&queue).await.len(), 1);
     assert_eq!(queue.job(&parent.id).await.status, Status::Pending);
 
-    queue.store.retry(WriteContext::local(), &ids[0], policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &ids[0], DropSteps::None).await.unwrap();
     claim_children(&queue).await;
     assert!(queue.all().await.iter().any(|job| job.error.as_deref().is_some_and(|error| error.contains("cycle"))));
 }
@@ -227,7 +227,7 @@ async fn retention_keeps_children_until_their_creator_completes() {
     assert_eq!(prune().await, 0, "the wait hasn't begun yet");
     queue.store.fail(WriteContext::local(), receipt(&parent), failure(Next::Dead)).await.unwrap();
     assert_eq!(prune().await, 0, "the parent can be retried");
-    queue.store.retry(WriteContext::local(), &parent.id, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &parent.id, DropSteps::None).await.unwrap();
     let parent = queue.claim(1).await.remove(0);
     assert_eq!(jobs(wait(&queue, &parent, &ids).await)[0]["result"], 1);
     complete(&queue, &parent, "").await;
@@ -307,9 +307,9 @@ async fn with_dead_child(queue: &Queue) -> (Claimed, Vec<Id>) {
 /// Lets `parent` die, repairs its child and retries the parent. Returns the status that its wait then reports.
 async fn status_after_repair(queue: &Queue, parent: &Claimed, ids: &[Id]) -> Value {
     queue.store.fail(WriteContext::local(), receipt(parent), failure(Next::Dead)).await.unwrap();
-    queue.store.retry(WriteContext::local(), &ids[0], policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &ids[0], DropSteps::None).await.unwrap();
     complete(queue, &claim_children(queue).await[0], "1").await;
-    queue.store.retry(WriteContext::local(), &parent.id, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &parent.id, DropSteps::None).await.unwrap();
     jobs(wait(queue, &queue.claim(1).await[0], ids).await)[0]["status"].take()
 }
 
@@ -335,7 +335,7 @@ async fn a_wait_for_a_deleted_job_keeps_its_outcome_in_a_retry() {
     );
     queue.store.fail(WriteContext::local(), receipt(&parent), failure(Next::Dead)).await.unwrap();
     assert_eq!(queue.store.delete_many(WriteContext::local(), child, vec![Status::Dead]).await.unwrap().deleted, 1);
-    queue.store.retry(WriteContext::local(), &parent.id, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &parent.id, DropSteps::None).await.unwrap();
     assert_eq!(jobs(wait(&queue, &queue.claim(1).await[0], &ids).await)[0]["status"], "dead");
 }
 

@@ -7,7 +7,7 @@ use jobq_queue::{
     WriteContext,
 };
 
-use super::{DAY, EXPIRED, Queue, claim_under, failure, job, policies, receipt};
+use super::{DAY, EXPIRED, Queue, claim_under, failure, job, receipt, without_backoff};
 
 const VERSION: Digest = Digest([3; 32]);
 
@@ -43,7 +43,7 @@ async fn die_under(queue: &Queue, death: Death, rules: TypeRules) {
 
 async fn die(queue: &Queue, deaths: &[Death]) {
     for death in deaths {
-        let rules = TypeRules { retry: policies().default.clone(), ..TypeRules::default() };
+        let rules = without_backoff();
         die_under(queue, *death, rules).await;
     }
 }
@@ -85,7 +85,7 @@ async fn only_a_suspect_that_crashes_alone_is_dead() {
     assert_eq!((queue.job(&unstarted).await.crashes, queue.outcomes(&unstarted).await), (Crashes(0), vec![]));
 
     queue.store.cancel(WriteContext::local(), &unstarted).await.unwrap();
-    queue.store.retry(WriteContext::local(), &guilty, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &guilty, DropSteps::None).await.unwrap();
     die(&queue, &[Death::CrashAlone]).await;
     assert_eq!(queue.job(&guilty).await.status, Status::Dead, "a retried job is still a suspect");
 }

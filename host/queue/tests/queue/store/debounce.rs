@@ -7,7 +7,7 @@ use jobq_queue::{
     Timestamp, WriteContext,
 };
 
-use super::{DAY, HOUR, Queue, failure, job, job_type, keyed, policies, receipt, steps};
+use super::{DAY, HOUR, Queue, failure, job, job_type, keyed, receipt, steps};
 
 const REPLACE: OnDuplicate = OnDuplicate::Replace { max_wait: None };
 
@@ -185,7 +185,7 @@ async fn a_key_is_free_once_its_time_is_over_or_its_job_is_dead() {
         }
         last = Some(id);
     }
-    queue.store.retry(WriteContext::local(), &last.unwrap(), policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &last.unwrap(), DropSteps::None).await.unwrap();
     assert!(matches!(enqueue(&queue, keyed("k")).await, Enqueued::Duplicate(_)));
 }
 
@@ -207,7 +207,7 @@ async fn a_bulk_retry_revives_the_successor_instead_of_the_job_that_it_replaced(
         jobs.sort();
         let result = queue
             .store
-            .retry_many(WriteContext::local(), jobs, vec![Status::Cancelled], policies(), DropSteps::None)
+            .retry_many(WriteContext::local(), jobs, vec![Status::Cancelled], DropSteps::None)
             .await
             .unwrap();
         assert_eq!((result.moved, result.key_taken), (1, 1));

@@ -7,7 +7,7 @@ use jobq_queue::{
     Status, StoreError, WriteContext,
 };
 
-use super::{HOUR, Queue, claim, failure, job, policies, receipt};
+use super::{HOUR, Queue, claim, failure, job, receipt};
 
 /// A job of type `child` that waits for `parents` to complete.
 fn after(parents: &[&Id]) -> NewJob {
@@ -38,7 +38,7 @@ async fn end_parent(queue: &Queue, next: Option<Next>) {
 }
 
 async fn retry(queue: &Queue, id: &Id) -> Retried {
-    queue.store.retry(WriteContext::local(), id, policies(), DropSteps::None).await.unwrap()
+    queue.store.retry(WriteContext::local(), id, DropSteps::None).await.unwrap()
 }
 
 #[test]
@@ -252,7 +252,7 @@ async fn a_child_that_is_retried_together_with_its_parent_waits_in_either_order(
         end_parent(&queue, Some(Next::Dead)).await;
         due_children(&queue).await;
         let ids = if is_child_first { vec![child.clone(), parent] } else { vec![parent, child.clone()] };
-        let results = queue.store.retry_each(WriteContext::local(), ids, policies(), DropSteps::None).await.unwrap();
+        let results = queue.store.retry_each(WriteContext::local(), ids, DropSteps::None).await.unwrap();
         assert!(matches!(results[..], [Retried::From(_), Retried::From(_)]), "{results:?}");
         assert!(due_children(&queue).await.is_empty());
         end_parent(&queue, None).await;

@@ -6,7 +6,7 @@ use jobq_queue::{
     Cascade, Dependency, DropSteps, Due, Edit, Edited, Group, Id, NewJob, Payload, Status, Timestamp, WriteContext,
 };
 
-use super::{DAY, HOUR, Queue, due_in, is_since, job, policies};
+use super::{DAY, HOUR, Queue, due_in, is_since, job};
 
 async fn actions(queue: &Queue, id: &Id) -> Vec<(String, String)> {
     let changes = queue.store.manual_changes(id).await.unwrap();
@@ -97,7 +97,7 @@ async fn every_manual_change_is_recorded() {
     let untouched = queue.add(job("mail")).await;
     queue.store.cancel(WriteContext::local(), &id).await.unwrap();
     queue.store.cancel(WriteContext::local(), &id).await.unwrap();
-    queue.store.retry(WriteContext::local(), &id, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &id, DropSteps::None).await.unwrap();
     let reference = queue.job(&id).await.reference;
     queue
         .store
@@ -106,7 +106,7 @@ async fn every_manual_change_is_recorded() {
         .unwrap();
     queue
         .store
-        .retry_many(WriteContext::local(), vec![reference], vec![Status::Cancelled], policies(), DropSteps::All)
+        .retry_many(WriteContext::local(), vec![reference], vec![Status::Cancelled], DropSteps::All)
         .await
         .unwrap();
     let expected = [

@@ -7,7 +7,7 @@ use jobq_queue::{
     AttemptWrite, Dependency, Due, Expired, Group, Id, JobType, NewJob, Outlook, Status, Timestamp, WriteContext,
 };
 
-use super::{DAY, HOUR, Queue, is_since, job, job_type, policies, receipt};
+use super::{DAY, HOUR, Queue, is_since, job, job_type, receipt};
 
 fn none() -> BTreeMap<JobType, Duration> {
     BTreeMap::new()
@@ -118,7 +118,7 @@ async fn an_expired_job_can_be_retried() {
     let queue = Queue::fresh();
     let id = queue.add(overdue("work", Some(Duration::ZERO))).await;
     while expired(&queue, none()).await.is_empty() {}
-    queue.store.retry(WriteContext::local(), &id, policies(), jobq_queue::DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &id, jobq_queue::DropSteps::None).await.unwrap();
     assert_eq!(expired(&queue, rule("work", HOUR)).await, []);
     assert!(!queue.claim(1).await.remove(0).is_expired(Some(HOUR)));
 }

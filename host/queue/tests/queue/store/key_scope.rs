@@ -3,7 +3,7 @@
 use jobq_queue::{Dependency, DropSteps, Enqueued, Filter, Id, NewJob, OnDuplicate, Retried, Status, WriteContext};
 
 use super::schedules::spec;
-use super::{HOUR, Queue, enqueue_concurrently, job, job_type, keyed, policies, receipt};
+use super::{HOUR, Queue, enqueue_concurrently, job, job_type, keyed, receipt};
 
 const REPLACE: OnDuplicate = OnDuplicate::Replace { max_wait: None };
 
@@ -16,7 +16,7 @@ fn nightly() -> NewJob {
 }
 
 async fn retry(queue: &Queue, id: &Id) -> Retried {
-    queue.store.retry(WriteContext::local(), id, policies(), DropSteps::All).await.unwrap()
+    queue.store.retry(WriteContext::local(), id, DropSteps::All).await.unwrap()
 }
 
 #[test]

@@ -7,7 +7,7 @@ use jobq_queue::{
     Recipient, Retention, Retried, Signal, Status, WriteContext,
 };
 
-use super::{DAY, HOUR, Queue, failure, job, job_type, keyed, policies, receipt, signals};
+use super::{DAY, HOUR, Queue, failure, job, job_type, keyed, receipt, signals};
 
 impl Queue {
     /// Starts a job with the key `k` and replaces it. Returns the holder and its successor.
@@ -88,8 +88,7 @@ async fn the_holder_keeps_its_key_if_its_successor_is_cancelled_or_deleted() {
             queue.store.delete_many(WriteContext::local(), vec![successor], vec![Status::Pending]).await.unwrap();
         } else {
             queue.store.cancel(WriteContext::local(), &successor).await.unwrap();
-            let retried =
-                queue.store.retry(WriteContext::local(), &successor, policies(), DropSteps::None).await.unwrap();
+            let retried = queue.store.retry(WriteContext::local(), &successor, DropSteps::None).await.unwrap();
             assert_eq!(retried, Retried::KeyTaken(holder.id.clone()));
         }
         assert_eq!(queue.enqueue_key().await, Enqueued::Duplicate(holder.id));
@@ -123,10 +122,10 @@ async fn a_completed_holder_prevents_a_retry_and_a_revival() {
     queue.claim(9).await;
     let holder = queue.completed_holder().await;
 
-    queue.store.retry(WriteContext::local(), &parent, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &parent, DropSteps::None).await.unwrap();
     queue.claim(9).await;
     assert_eq!(queue.job(&child).await.cancelled_by, Some(CancelledBy::Replacement));
-    let retry = async || queue.store.retry(WriteContext::local(), &child, policies(), DropSteps::None).await.unwrap();
+    let retry = async || queue.store.retry(WriteContext::local(), &child, DropSteps::None).await.unwrap();
     assert_eq!(retry().await, Retried::KeyTaken(holder));
     clock.set(clock.now().after(HOUR));
     assert_eq!(retry().await, Retried::From(Status::Cancelled));

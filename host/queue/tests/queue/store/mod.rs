@@ -74,8 +74,7 @@ use jobq_queue::sqlite::{Durability, OpenMode, QueueOptions, SqliteStore};
 use jobq_queue::{
     AttemptFailure, AttemptRecord, AttemptWrite, Backoff, Claim, Claimed, Claims, Digest, Due, Enqueued, Filter, Id,
     Job, JobRef, JobType, Key, LogCursor, LogLine, LogSource, ManualClock, NewJob, Next, Outcome, Payload, Receipt,
-    RetryPolicies, RetryPolicy, Status, Store, StoreError, TableName, Timestamp, TypeRules, Want, WorkerName,
-    WriteContext,
+    RetryPolicy, Status, Store, StoreError, TableName, Timestamp, TypeRules, Want, WorkerName, WriteContext,
 };
 
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);
@@ -260,9 +259,15 @@ pub(crate) fn want(name: &str, slots: usize) -> Want {
     Want { job_type: job_type(name), slots, ahead: 0 }
 }
 
-/// Returns a claim whose jobs are retried as [`policies`] says.
+/// Returns rules that allow three attempts, with no backoff between them.
+pub(crate) fn without_backoff() -> TypeRules {
+    let backoff = Backoff { base: Duration::ZERO, max: Duration::ZERO, jitter: 0.0 };
+    TypeRules { retry: RetryPolicy { backoff, ..RetryPolicy::default() }, ..TypeRules::default() }
+}
+
+/// Returns a claim whose jobs are retried [`without_backoff`].
 pub(crate) fn claim(name: &str, slots: usize) -> Claim {
-    claim_under(name, slots, TypeRules { retry: policies().default.clone(), ..TypeRules::default() })
+    claim_under(name, slots, without_backoff())
 }
 
 pub(crate) fn claim_under(name: &str, slots: usize, rules: TypeRules) -> Claim {
@@ -334,12 +339,6 @@ pub(crate) fn line(message: &str) -> LogLine {
 
 pub(crate) fn failure(next: Next) -> AttemptFailure {
     AttemptFailure { outcome: Outcome::Failed, error: "no luck".into(), next }
-}
-
-/// Returns retry policies that allow three attempts, with no backoff between them.
-pub(crate) fn policies() -> Arc<RetryPolicies> {
-    let backoff = Backoff { base: Duration::ZERO, max: Duration::ZERO, jitter: 0.0 };
-    Arc::new(RetryPolicies { default: RetryPolicy { backoff, ..RetryPolicy::default() }, ..RetryPolicies::default() })
 }
 
 /// Whether `instant` is between `earlier` and now.

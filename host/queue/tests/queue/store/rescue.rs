@@ -8,7 +8,7 @@ use jobq_queue::{
     Status, Timestamp, TypeRules, WorkerName, WriteContext,
 };
 
-use super::{DAY, EXPIRED, Queue, VOID_LEASE, claim, claim_under, failure, is_since, job, policies, receipt, tester};
+use super::{DAY, EXPIRED, Queue, VOID_LEASE, claim, claim_under, failure, is_since, job, receipt, tester};
 
 impl Queue {
     /// Enqueues a job and claims it with a lease that counts as expired.
@@ -138,7 +138,7 @@ async fn the_policy_for_lost_attempts_counts_only_those() {
         let before = Timestamp::now();
         assert_eq!(queue.rescue(9).await[0].status, status);
         assert_eq!(queue.job(&id).await.scheduled_at >= before.after(DAY), waits);
-        queue.store.retry(WriteContext::local(), &id, policies(), DropSteps::None).await.unwrap();
+        queue.store.retry(WriteContext::local(), &id, DropSteps::None).await.unwrap();
     }
     assert_eq!(queue.outcomes(&id).await, [Outcome::Failed, Outcome::Lost, Outcome::Lost]);
 }

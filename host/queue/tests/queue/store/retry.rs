@@ -1,10 +1,8 @@
 //! Manual retry.
 
-use std::sync::Arc;
+use jobq_queue::{DropSteps, Id, NewJob, Next, Retried, Status, Timestamp, WriteContext};
 
-use jobq_queue::{DropSteps, Id, NewJob, Next, Retried, RetryPolicies, RetryPolicy, Status, Timestamp, WriteContext};
-
-use super::{Queue, failure, is_since, job, job_type, keyed, policies, receipt};
+use super::{Queue, failure, is_since, job, job_type, keyed, receipt};
 
 #[test]
 async fn failed_dead_and_cancelled_jobs_can_be_retried() {
@@ -16,7 +14,7 @@ async fn failed_dead_and_cancelled_jobs_can_be_retried() {
         let outcomes = queue.outcomes(&id).await;
         let start = Timestamp::now();
         assert_eq!(
-            queue.store.retry(WriteContext::local(), &id, policies(), DropSteps::None).await.unwrap(),
+            queue.store.retry(WriteContext::local(), &id, DropSteps::None).await.unwrap(),
             Retried::From(status)
         );
         let stored = queue.job(&id).await;
@@ -36,39 +34,29 @@ async fn other_states_cannot_be_retried() {
         let id = queue.in_state(status).await.id;
         let before = queue.job(&id).await;
         assert_eq!(
-            queue.store.retry(WriteContext::local(), &id, policies(), DropSteps::None).await.unwrap(),
+            queue.store.retry(WriteContext::local(), &id, DropSteps::None).await.unwrap(),
             Retried::Forbidden(status)
         );
         assert_eq!(queue.job(&id).await, before);
     }
     let queue = Queue::fresh();
     assert_eq!(
-        queue.store.retry(WriteContext::local(), &Id::generate(), policies(), DropSteps::None).await.unwrap(),
+        queue.store.retry(WriteContext::local(), &Id::generate(), DropSteps::None).await.unwrap(),
         Retried::NotFound
     );
 }
 
 #[test]
 async fn a_retry_allows_at_least_one_more_attempt() {
-    // Each case has the job's own attempt limit, its type's limit, and its own limit after the retry. The job has used
-    // one attempt.
-    for (own, of_type, after) in [(Some(1), 9, Some(2)), (Some(5), 1, Some(5)), (None, 1, Some(2)), (None, 3, None)] {
+    // Each case has the job's own limit before and after the retry. The job has used one attempt.
+    for (own, after) in [(Some(1), Some(2)), (Some(5), Some(5)), (None, None)] {
         let queue = Queue::fresh();
         queue.add(NewJob { max_attempts: own, ..job("work") }).await;
         let claimed = queue.claim(1).await.remove(0);
         queue.store.fail(WriteContext::local(), receipt(&claimed), failure(Next::Dead)).await.unwrap();
-        let default = RetryPolicy { max_attempts: of_type, ..RetryPolicy::default() };
-        queue
-            .store
-            .retry(
-                WriteContext::local(),
-                &claimed.id,
-                Arc::new(RetryPolicies { default, ..RetryPolicies::default() }),
-                DropSteps::None,
-            )
-            .await
-            .unwrap();
-        assert_eq!(queue.job(&claimed.id).await.max_attempts, after, "{own:?} {of_type}");
+        queue.store.retry(WriteContext::local(), &claimed.id, DropSteps::None).await.unwrap();
+        let again = queue.claim(1).await.remove(0);
+        assert_eq!((again.attempt, again.max_attempts), (2, after), "{own:?}");
     }
 }
 
@@ -80,13 +68,13 @@ async fn a_retry_takes_its_key_again_or_reports_the_holder() {
     let second = queue.add(keyed("k")).await;
     let before = queue.job(&first).await;
     assert_eq!(
-        queue.store.retry(WriteContext::local(), &first, policies(), DropSteps::None).await.unwrap(),
+        queue.store.retry(WriteContext::local(), &first, DropSteps::None).await.unwrap(),
         Retried::KeyTaken(second.clone())
     );
     assert_eq!(queue.job(&first).await, before);
     queue.store.cancel(WriteContext::local(), &second).await.unwrap();
     assert_eq!(
-        queue.store.retry(WriteContext::local(), &first, policies(), DropSteps::None).await.unwrap(),
+        queue.store.retry(WriteContext::local(), &first, DropSteps::None).await.unwrap(),
         Retried::From(Status::Cancelled)
     );
     assert_eq!(queue.store.holder(&job_type("work"), "k", None).await.unwrap(), Some(first));

@@ -2,7 +2,7 @@
 
 use jobq_queue::{BulkResult, DropSteps, Status, Timestamp, WriteContext};
 
-use super::{Queue, is_since, keyed, policies};
+use super::{Queue, is_since, keyed};
 
 #[test]
 async fn retry_many_does_what_retry_does() {
@@ -16,13 +16,7 @@ async fn retry_many_does_what_retry_does() {
     let references = jobs.iter().map(|claimed| claimed.lease.job).collect();
     let result = queue
         .store
-        .retry_many(
-            WriteContext::local(),
-            references,
-            vec![Status::Dead, Status::Cancelled],
-            policies(),
-            DropSteps::None,
-        )
+        .retry_many(WriteContext::local(), references, vec![Status::Dead, Status::Cancelled], DropSteps::None)
         .await
         .unwrap();
     assert_eq!(result, BulkResult { moved: 3, gone: 0, key_taken: 0, no_step: 0 });
@@ -44,13 +38,7 @@ async fn jobs_that_left_the_given_states_or_were_deleted_are_skipped() {
     let references = vec![cancelled.lease.job, completed.lease.job, queue.no_job().await];
     let result = queue
         .store
-        .retry_many(
-            WriteContext::local(),
-            references,
-            vec![Status::Dead, Status::Completed],
-            policies(),
-            DropSteps::None,
-        )
+        .retry_many(WriteContext::local(), references, vec![Status::Dead, Status::Completed], DropSteps::None)
         .await
         .unwrap();
     assert_eq!(result, BulkResult { moved: 0, gone: 3, key_taken: 0, no_step: 0 });
@@ -68,7 +56,7 @@ async fn of_several_jobs_with_one_key_the_first_takes_it() {
     }
     let result = queue
         .store
-        .retry_many(WriteContext::local(), references.clone(), vec![Status::Cancelled], policies(), DropSteps::None)
+        .retry_many(WriteContext::local(), references.clone(), vec![Status::Cancelled], DropSteps::None)
         .await
         .unwrap();
     assert_eq!(result, BulkResult { moved: 1, gone: 0, key_taken: 2, no_step: 0 });

@@ -7,7 +7,7 @@ use jobq_queue::{
     WaitCondition, WaitKind, WaitReply, Waiting, WriteContext,
 };
 
-use super::{DAY, HOUR, Queue, claim, failure, job, job_type, keyed, next_in, policies, receipt};
+use super::{DAY, HOUR, Queue, claim, failure, job, job_type, keyed, next_in, receipt};
 
 pub(crate) async fn send(queue: &Queue, id: &Id, name: &str, value: &str) -> Delivery {
     let signal = Signal::new(name.into(), value.into()).unwrap();
@@ -166,7 +166,7 @@ async fn a_fresh_retry_restarts_the_timeout_and_keeps_the_signals() {
     assert_eq!(wait(&queue, &job, Some(Duration::ZERO)).await, done(r#""timed_out""#));
     queue.store.fail(WriteContext::local(), receipt(&job), failure(Next::Dead)).await.unwrap();
     assert_eq!(send(&queue, &job.id, "go", "1").await, Delivery::TimedOut);
-    queue.store.retry(WriteContext::local(), &job.id, policies(), DropSteps::All).await.unwrap();
+    queue.store.retry(WriteContext::local(), &job.id, DropSteps::All).await.unwrap();
     assert_eq!(send(&queue, &job.id, "go", "1").await, Delivery::Delivered);
     assert_eq!(send(&queue, &job.id, "early", "2").await, Delivery::Duplicate);
 }
@@ -237,6 +237,6 @@ async fn a_dead_job_keeps_a_signal_for_its_retry_also_by_key() {
         .unwrap();
     assert_eq!(sent, Some((dead[1].clone(), Delivery::Delivered)));
     assert!(queue.claim(1).await.is_empty());
-    queue.store.retry(WriteContext::local(), &dead[1], policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &dead[1], DropSteps::None).await.unwrap();
     assert_eq!(wait(&queue, &queue.claim(1).await[0], None).await, done(r#"{"signal":1}"#));
 }

@@ -9,7 +9,7 @@ use jobq_queue::{
 
 use super::signals::first_of;
 use super::steps::{begin, begun, finish};
-use super::{DAY, HOUR, Queue, failure, policies, receipt};
+use super::{DAY, HOUR, Queue, failure, receipt};
 
 async fn fail(queue: &Queue, job: &Claimed, name: &str, next: NextTry) {
     let lease = job.lease.clone();
@@ -46,10 +46,7 @@ async fn await_backoff(queue: &Queue, job: &Claimed, suspends: bool) -> WaitRepl
 /// Makes the job dead, retries it, and returns its next attempt.
 async fn retried(queue: &Queue, job: &Claimed, steps: DropSteps) -> Claimed {
     queue.store.fail(WriteContext::local(), receipt(job), failure(Next::Dead)).await.unwrap();
-    assert_eq!(
-        queue.store.retry(WriteContext::local(), &job.id, policies(), steps).await.unwrap(),
-        Retried::From(Status::Dead)
-    );
+    assert_eq!(queue.store.retry(WriteContext::local(), &job.id, steps).await.unwrap(), Retried::From(Status::Dead));
     queue.claim(1).await.remove(0)
 }
 

@@ -7,7 +7,7 @@ use jobq_queue::{
     Status, StepBegin, StepFinish, StepRecord, StepWrite, StoreError, Timestamp, WorkerName, WriteContext,
 };
 
-use super::{DAY, EXPIRED, HOUR, Queue, failure, is_since, job, keyed, policies, receipt};
+use super::{DAY, EXPIRED, HOUR, Queue, failure, is_since, job, keyed, receipt};
 
 pub(super) fn begun(claimed: &Claimed, name: &str, position: u32) -> StepBegin {
     let lease = claimed.lease.clone();
@@ -223,7 +223,7 @@ async fn steps_are_deleted_with_their_job() {
     let queue = Queue::fresh();
     let kept = dead_with_steps(&queue).await;
     let deleted = [("delete", dead_with_steps(&queue).await), ("prune", dead_with_steps(&queue).await)];
-    queue.store.retry(WriteContext::local(), &kept.id, policies(), DropSteps::None).await.unwrap();
+    queue.store.retry(WriteContext::local(), &kept.id, DropSteps::None).await.unwrap();
     for (by, claimed) in deleted {
         if by == "delete" {
             queue.store.delete_many(WriteContext::local(), vec![claimed.lease.job], vec![Status::Dead]).await.unwrap();
@@ -251,14 +251,9 @@ async fn a_manual_retry_keeps_the_steps_unless_it_says_so() {
             let other = dead_with_steps(&queue).await;
             if is_bulk {
                 let jobs = vec![claimed.lease.job];
-                queue
-                    .store
-                    .retry_many(WriteContext::local(), jobs, vec![Status::Dead], policies(), steps.clone())
-                    .await
-                    .unwrap();
+                queue.store.retry_many(WriteContext::local(), jobs, vec![Status::Dead], steps.clone()).await.unwrap();
             } else {
-                let retried =
-                    queue.store.retry(WriteContext::local(), &claimed.id, policies(), steps.clone()).await.unwrap();
+                let retried = queue.store.retry(WriteContext::local(), &claimed.id, steps.clone()).await.unwrap();
                 assert_eq!(retried, Retried::From(Status::Dead));
             }
             assert_eq!(queue.job(&claimed.id).await.status, Status::Pending);
@@ -274,13 +269,10 @@ async fn a_retry_from_an_unknown_step_changes_nothing_and_names_the_steps() {
     let claimed = dead_with_steps(&queue).await;
     let before = queue.job(&claimed.id).await;
     let from = DropSteps::From("d".into());
-    let retried = queue.store.retry(WriteContext::local(), &claimed.id, policies(), from.clone()).await.unwrap();
+    let retried = queue.store.retry(WriteContext::local(), &claimed.id, from.clone()).await.unwrap();
     assert_eq!(retried, Retried::NoStep(vec!["a".into(), "b".into(), "c".into()]));
-    let bulk = queue
-        .store
-        .retry_many(WriteContext::local(), vec![claimed.lease.job], vec![Status::Dead], policies(), from)
-        .await
-        .unwrap();
+    let bulk =
+        queue.store.retry_many(WriteContext::local(), vec![claimed.lease.job], vec![Status::Dead], from).await.unwrap();
     assert_eq!(bulk, BulkResult { no_step: 1, ..BulkResult::default() });
     assert_eq!(queue.job(&claimed.id).await, before);
     assert_eq!(names(&queue, &claimed).await, ["a", "b", "c"]);
@@ -290,7 +282,7 @@ async fn a_retry_from_an_unknown_step_changes_nothing_and_names_the_steps() {
 async fn a_job_that_has_dropped_its_steps_can_store_new_ones() {
     let queue = Queue::fresh();
     let first = dead_with_steps(&queue).await;
-    queue.store.retry(WriteContext::local(), &first.id, policies(), DropSteps::All).await.unwrap();
+    queue.store.retry(WriteContext::local(), &first.id, DropSteps::All).await.unwrap();
     let second = queue.claim(1).await.remove(0);
     assert!(!second.has_steps);
     begin(&queue, &second, "b", 0).await;
@@ -348,7 +340,7 @@ async fn with_overlapping_steps(queue: &Queue, is_nested: bool) -> Claimed {
 
 async fn fail_and_retry_from(queue: &Queue, claimed: &Claimed, name: &str) -> Retried {
     queue.store.fail(WriteContext::local(), receipt(claimed), failure(Next::Dead)).await.unwrap();
-    queue.store.retry(WriteContext::local(), &claimed.id, policies(), DropSteps::From(name.into())).await.unwrap()
+    queue.store.retry(WriteContext::local(), &claimed.id, DropSteps::From(name.into())).await.unwrap()
 }
 
 #[test]
@@ -359,11 +351,8 @@ async fn a_retry_from_inside_a_stored_step_changes_nothing() {
     assert_eq!(fail_and_retry_from(&queue, &claimed, "second").await, Retried::HiddenBy("first".into()));
 
     let from = DropSteps::From("second".into());
-    let bulk = queue
-        .store
-        .retry_many(WriteContext::local(), vec![claimed.lease.job], vec![Status::Dead], policies(), from)
-        .await
-        .unwrap();
+    let bulk =
+        queue.store.retry_many(WriteContext::local(), vec![claimed.lease.job], vec![Status::Dead], from).await.unwrap();
     assert_eq!(bulk, BulkResult { no_step: 1, ..BulkResult::default() });
     assert_eq!(queue.job(&claimed.id).await.status, Status::Dead);
     assert_eq!(names(&queue, &claimed).await, ["first", "second"]);

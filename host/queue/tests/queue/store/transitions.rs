@@ -7,7 +7,7 @@ use jobq_queue::{
     WriteContext,
 };
 
-use super::{DAY, EXPIRED, Queue, failure, line, policies, receipt};
+use super::{DAY, EXPIRED, Queue, failure, line, receipt};
 
 #[test]
 async fn each_operation_follows_the_state_machine() {
@@ -44,12 +44,10 @@ async fn bulk_operations_and_rescue_follow_the_state_machine() {
             match event {
                 Event::Requeue => store.unclaim(vec![claimed.lease]).await.unwrap(),
                 Event::Cancel => {
-                    drop(store.cancel_many(WriteContext::local(), one, any, Cascade::Awaited).await.unwrap())
+                    _ = store.cancel_many(WriteContext::local(), one, any, Cascade::Awaited).await.unwrap()
                 }
-                Event::Retry => {
-                    drop(store.retry_many(WriteContext::local(), one, any, policies(), DropSteps::None).await.unwrap())
-                }
-                _ => drop(store.rescue(EXPIRED, 9).await.unwrap()),
+                Event::Retry => _ = store.retry_many(WriteContext::local(), one, any, DropSteps::None).await.unwrap(),
+                _ => _ = store.rescue(EXPIRED, 9).await.unwrap(),
             }
             let after = queue.job(&claimed.id).await;
             match status.after(event) {
@@ -115,16 +113,16 @@ async fn another_worker_cannot_use_a_valid_token() {
 async fn apply_event(queue: &Queue, event: Event, id: &Id, end: Receipt) {
     let store = &queue.store;
     match event {
-        Event::Claim => drop(queue.claim(9).await),
-        Event::Complete => drop(store.complete(end, "done".into(), vec![]).await.unwrap()),
+        Event::Claim => _ = queue.claim(9).await,
+        Event::Complete => _ = store.complete(end, "done".into(), vec![]).await.unwrap(),
         Event::FailRetryably => {
-            drop(store.fail(WriteContext::local(), end, failure(Next::Retry(Duration::ZERO))).await.unwrap())
+            _ = store.fail(WriteContext::local(), end, failure(Next::Retry(Duration::ZERO))).await.unwrap()
         }
-        Event::FailPermanently => drop(store.fail(WriteContext::local(), end, failure(Next::Dead)).await.unwrap()),
-        Event::Snooze => drop(store.snooze(WriteContext::local(), end, DAY).await.unwrap()),
-        Event::Requeue => drop(store.requeue(end).await.unwrap()),
-        Event::Abort => drop(store.abort_suspended(end.lease, "mistake".into()).await.unwrap()),
-        Event::Cancel => drop(store.cancel(WriteContext::local(), id).await.unwrap()),
-        Event::Retry => drop(store.retry(WriteContext::local(), id, policies(), DropSteps::None).await.unwrap()),
+        Event::FailPermanently => _ = store.fail(WriteContext::local(), end, failure(Next::Dead)).await.unwrap(),
+        Event::Snooze => _ = store.snooze(WriteContext::local(), end, DAY).await.unwrap(),
+        Event::Requeue => _ = store.requeue(end).await.unwrap(),
+        Event::Abort => _ = store.abort_suspended(end.lease, "mistake".into()).await.unwrap(),
+        Event::Cancel => _ = store.cancel(WriteContext::local(), id).await.unwrap(),
+        Event::Retry => _ = store.retry(WriteContext::local(), id, DropSteps::None).await.unwrap(),
     }
 }

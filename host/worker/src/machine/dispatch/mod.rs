@@ -188,6 +188,11 @@ impl Dispatch {
         }
     }
 
+    /// Forgets the place in line of each tenant that no longer `exists`.
+    pub(crate) fn retain_tenants(&mut self, exists: impl Fn(&TenantName) -> bool) {
+        self.served.retain(|owner, _| owner.as_ref().is_none_or(&exists));
+    }
+
     /// Decides what to do at `now`, and adds it to `actions`.
     pub(crate) fn act(&mut self, now: Instant, actions: &mut Vec<Action>) {
         if self.is_stopping {

@@ -143,7 +143,7 @@ impl World<'_> {
     }
 
     pub(super) fn retry(&mut self, id: &Id) {
-        self.table.retry(id, &self.policies, &DropSteps::None, "operator", self.timestamp());
+        self.table.retry(id, &DropSteps::None, "operator", self.timestamp());
         self.notify_all();
     }
 

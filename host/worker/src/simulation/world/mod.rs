@@ -17,7 +17,7 @@ use fastrand::Rng;
 use jobq_memory::{LostAttempts, Table};
 use jobq_queue::{
     AttemptRecord, AttemptWrite, Claim, Claimed, Claims, DropSteps, Due, Group, Id, JobType, Lease, NewJob, Outcome,
-    PauseScope, Payload, Receipt, Rescued, RetryPolicies, StaleLease, Status, Timestamp, Tries, WorkerName,
+    PauseScope, Payload, Receipt, Rescued, StaleLease, Status, Timestamp, Tries, WorkerName,
 };
 use jobq_sandbox::GuestOutcome as End;
 
@@ -85,7 +85,6 @@ pub(super) struct World<'s> {
     events: BTreeMap<(Duration, u64), WorldEvent>,
     scheduled: u64,
     table: Table,
-    policies: RetryPolicies,
     type_options: JobTypeOptions,
     ids: Vec<Id>,
     /// The names of [`TYPES`].
@@ -177,7 +176,6 @@ impl<'s> World<'s> {
             events: BTreeMap::new(),
             scheduled: 0,
             table,
-            policies: RetryPolicies { default: policy.clone(), ..RetryPolicies::default() },
             type_options: JobTypeOptions { policy, ..JobTypeOptions::default() },
             ids: Vec::new(),
             kinds: TYPES.each_ref().map(|kind| job_type(kind.name)),

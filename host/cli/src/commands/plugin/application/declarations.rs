@@ -22,12 +22,12 @@ pub(super) fn render(handler_dir: &Path, settings: &Settings) -> String {
     let in_python = HandlerFile::all_in(handler_dir, Ecosystem::Python);
 
     let mut members = BTreeMap::new();
-    let configured = job_types.by_type.keys().map(|name| name.as_str());
+    let configured = job_types.tables().map(|(name, _)| name.as_str());
     for name in plugins.names().chain(configured).chain(in_python.iter().map(|file| file.job_type.as_str())) {
         members.insert(format!("{name:?}"), UNTYPED.to_owned());
     }
     // The pattern `*` is left out, because it would accept every misspelt type.
-    for prefix in job_types.ceilings.keys().filter_map(|pattern| pattern.prefix()).filter(|prefix| !prefix.is_empty()) {
+    for prefix in job_types.patterns().filter_map(|(pattern, _)| pattern.prefix()).filter(|prefix| !prefix.is_empty()) {
         members.insert(format!("[type: `{prefix}${{string}}`]"), UNTYPED.to_owned());
     }
     for HandlerFile { job_type, extension } in HandlerFile::all_in(handler_dir, Ecosystem::JavaScript) {

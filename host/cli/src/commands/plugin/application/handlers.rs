@@ -38,7 +38,7 @@ impl HandlerFile {
     }
 
     pub(crate) fn is_external(&self, settings: &Settings) -> bool {
-        settings.worker.job_types.of(&self.job_type).is_external
+        settings.resolve(&self.job_type).options.is_external
     }
 }
 

@@ -34,7 +34,7 @@ pub(super) fn bundler(settings: &Settings) -> anyhow::Result<Command> {
 
 /// Returns the directories of the daemon, and those that handlers write. No bundle may contain them.
 fn private_paths(settings: &Settings) -> Vec<&Path> {
-    let types = settings.plugins.types.keys().map(|name| settings.worker.job_types.of(name.as_str()));
+    let types = settings.plugins.types.keys().map(|name| settings.resolve(name.as_str()).options);
     let writable = types.flat_map(|options| &options.grants.dirs).filter(|grant| grant.write);
     let mut paths: Vec<&Path> = writable.map(|grant| grant.host.as_path()).collect();
     paths.push(&settings.plugins.dir);

@@ -65,8 +65,8 @@ pub(super) struct TenantFacts {
 
 impl TenantFacts {
     async fn read(store: &dyn Store, job_type: &str, job_types: &JobTypes) -> Result<Option<Self>, StoreError> {
-        let Some(tenant) = job_types.tenant_of(job_type) else { return Ok(None) };
-        let quota = job_types.of(job_type).queue_limits.total;
+        let Some(tenant) = job_types.resolve(job_type).tenant() else { return Ok(None) };
+        let quota = job_types.resolve(job_type).options.queue_limits.total;
         let gates = store.tenant_gates([(tenant.name.clone(), quota)].into()).await?;
         let gate = gates.get(&tenant.name).copied().unwrap_or(Gate::Open);
         Ok(Some(Self { suspension: job_types.suspension(&tenant), tenant, quota, gate }))
@@ -80,8 +80,8 @@ impl Facts {
         let obstacle = store.obstacle(id).await?;
         let waits = store.waits(id).await?;
         let steps = store.steps(id).await?;
-        let concurrency = settings.worker.job_types.of(&job.job_type).concurrency;
-        let pattern = settings.worker.job_types.ceiling_of(&job.job_type).map(|(pattern, _)| pattern.to_string());
+        let concurrency = settings.resolve(&job.job_type).options.concurrency;
+        let pattern = settings.resolve(&job.job_type).ceiling().map(|(pattern, _)| pattern.to_string());
 
         let all_running = Filter { states: vec![Status::Running], ..Filter::default() };
         let of_type =
@@ -90,7 +90,7 @@ impl Facts {
         let latest = store.summaries(Filter { limit: SAMPLED, ..all_running }).await?.jobs;
 
         let daemons = daemons::running(store).await?;
-        let report_name = daemons::report_name(&job.job_type, &daemons, settings).to_owned();
+        let report_name = daemons::report_name(&settings.resolve(&job.job_type), &daemons).to_owned();
         let tenant = TenantFacts::read(store, &job.job_type, &settings.worker.job_types).await?;
         Ok(Self {
             now: store.now(),

@@ -14,7 +14,7 @@ use crate::api::format::when;
 
 /// Returns a reason if no running daemon can run jobs of this job's type.
 pub(super) fn service(Facts { job, daemons, report_name, .. }: &Facts) -> Option<Reason> {
-    let service = Service::of(report_name, daemons);
+    let service = Service::reported(report_name, daemons);
     let code = match service {
         Service::NoDaemon => "no_daemon",
         Service::Broken => "broken_plugin",

@@ -1,4 +1,4 @@
-//! Enforces each pattern's `max_pending` without counting its waiting jobs for every new one.
+//! Enforces a `max_pending`, whether a ceiling's or the server's, without counting the waiting jobs for every new one.
 //!
 //! The number of waiting jobs is estimated from a recent count, plus the jobs that this daemon has admitted and that
 //! hadn't been written when the count began. Jobs that other daemons admit are noticed by the next count.
@@ -23,8 +23,9 @@ const REUSE_FACTOR: u32 = 5;
 #[derive(Default)]
 pub(crate) struct Backlogs(Mutex<HashMap<TypePattern, Arc<Backlog>>>);
 
-#[derive(Default)]
-struct Backlog {
+/// An estimate of how many jobs of some types are pending or failed.
+pub struct Backlog {
+    types: TypePattern,
     state: tokio::sync::Mutex<State>,
     /// How many of the admitted jobs are no longer being written, because their write has committed or failed.
     settled: AtomicU64,
@@ -53,16 +54,30 @@ pub struct Room {
 }
 
 impl Backlogs {
-    /// Reserves room for `jobs` new jobs, unless more than `max` jobs of `pattern` would then be waiting.
-    pub(crate) async fn reserve(
-        &self,
-        store: &dyn Store,
-        pattern: &TypePattern,
-        jobs: u64,
-        max: u64,
-    ) -> Result<Option<Room>, StoreError> {
-        let backlog = self.0.lock().entry(pattern.clone()).or_default().clone();
-        let mut state = backlog.state.lock().await;
+    /// Returns the estimate for `pattern`.
+    pub(crate) fn of(&self, pattern: &TypePattern) -> Arc<Backlog> {
+        let mut backlogs = self.0.lock();
+        if !backlogs.contains_key(pattern) {
+            // Tenants come and go. An estimate that nothing uses holds only a count, which can be made again.
+            backlogs.retain(|_, backlog| Arc::strong_count(backlog) > 1 || backlog.has_recent_count());
+        }
+        backlogs.entry(pattern.clone()).or_insert_with(|| Backlog::new(pattern.clone())).clone()
+    }
+}
+
+impl Backlog {
+    /// Creates the estimate for the jobs that match `types`.
+    pub fn new(types: TypePattern) -> Arc<Self> {
+        Arc::new(Self { types, state: tokio::sync::Mutex::default(), settled: AtomicU64::new(0) })
+    }
+
+    /// Reserves room for `jobs` new jobs. Returns `None` if more than `max` jobs would then be waiting.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the jobs have to be counted, and the store fails.
+    pub async fn reserve(self: &Arc<Self>, store: &dyn Store, jobs: u64, max: u64) -> Result<Option<Room>, StoreError> {
+        let mut state = self.state.lock().await;
         let admitted = state.admitted;
         let has_room = |count: &Count| count.waiting + (admitted - count.settled) + jobs <= max;
         let is_usable = |count: &Count| {
@@ -70,27 +85,29 @@ impl Backlogs {
                 return count.ended.elapsed() < MAX_AGE;
             }
             // Jobs that have settled since the count may never have been written.
-            count.settled == backlog.settled.load(SeqCst) && count.ended.elapsed() < count.took * REUSE_FACTOR
+            count.settled == self.settled.load(SeqCst) && count.ended.elapsed() < count.took * REUSE_FACTOR
         };
 
         let count = match state.count.filter(is_usable) {
             Some(count) => count,
-            None => backlog.count(store, pattern, max).await?,
+            None => self.count(store, max).await?,
         };
         state.count = Some(count);
         if !has_room(&count) {
             return Ok(None);
         }
         state.admitted += jobs;
-        Ok(Some(Room { backlog: backlog.clone(), jobs }))
+        Ok(Some(Room { backlog: self.clone(), jobs }))
     }
-}
 
-impl Backlog {
-    async fn count(&self, store: &dyn Store, pattern: &TypePattern, max: u64) -> Result<Count, StoreError> {
+    fn has_recent_count(&self) -> bool {
+        self.state.try_lock().is_ok_and(|state| state.count.is_some_and(|count| count.ended.elapsed() < MAX_AGE))
+    }
+
+    async fn count(&self, store: &dyn Store, max: u64) -> Result<Count, StoreError> {
         let settled = self.settled.load(SeqCst);
         let began = Instant::now();
-        let waiting = store.count_waiting(pattern.clone(), max).await?;
+        let waiting = store.count_waiting(self.types.clone(), max).await?;
         Ok(Count { waiting, settled, ended: Instant::now(), took: began.elapsed() })
     }
 }
