@@ -4,6 +4,7 @@ mod auto_reload;
 mod awaited_jobs;
 mod cache;
 mod cancel;
+mod catalogue;
 mod compile;
 mod crash;
 mod damage;

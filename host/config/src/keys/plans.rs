@@ -53,6 +53,7 @@ impl Plans {
 
         let mut options = defaults::read(&mut section, default);
         ceiling::cap_max_timeout(&section, &mut options);
+        section.without_effect(&["reuse"], "each deployment sets this for itself");
         options.concurrency = section.optional("concurrency", jobs::type_concurrency());
         options.start_within = section.optional("start_within", jobs::start_within());
         options.queue_limits = limits::read(&mut section, TypeLimits::default());
