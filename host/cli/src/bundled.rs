@@ -1,5 +1,7 @@
 //! The plugins that are embedded in the binary, with their settings.
 
+use anyhow::Context as _;
+
 /// The repository's own settings, which have a section for each bundled plugin.
 const SETTINGS: &str = include_str!("../embedded/jobq.toml");
 
@@ -26,9 +28,27 @@ impl Bundled {
 
     /// Returns the plugin's `[jobs.NAME]` section with its comments. Granted directories are under `examples/` in this
     /// repository but not in a user's project, so that prefix is removed.
-    pub(crate) fn settings(&self) -> String {
+    ///
+    /// # Errors
+    ///
+    /// Fails if the repository's settings have no such section.
+    pub(crate) fn settings(&self) -> anyhow::Result<String> {
         let header = format!("[jobs.{}]", self.name);
         let section = SETTINGS.split("\n\n").find(|section| section.lines().any(|line| line == header));
-        format!("{}\n", section.unwrap_or(&header).replace("host = \"examples/", "host = \""))
+        let section = section.with_context(|| format!("this build of jobq has no {header}; please report this bug"))?;
+        Ok(format!("{}\n", section.trim_end().replace("host = \"examples/", "host = \"")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_plugin_has_its_section_and_a_missing_one_is_an_error() {
+        for plugin in PLUGINS {
+            assert!(plugin.settings().unwrap().contains(" = "), "{}", plugin.name);
+        }
+        assert!(Bundled { name: "absent", wasm: &[] }.settings().is_err());
     }
 }

@@ -3,7 +3,7 @@
 //! Start with [`load_valid_parts`], which returns the [`Settings`] and every [`Problem`]. [`Location`] finds the file,
 //! and [`Environment`] overrides its values.
 //!
-//! To add a key, declare it under `keys/` and document it in `jobq.toml`. The declaration drives both parsing and the
+//! To add a key, declare it under `keys/` and document it in `reference.toml`. The declaration drives both parsing and the
 //! JSON Schema.
 //!
 //! Loading reads only the settings file and, on request, the secrets that it names ([`Settings::with_secrets`]).

@@ -1,6 +1,6 @@
 //! The JSON Schema of `jobq.toml`, for editors, and the list of its keys. Both come from the declarations of the keys.
 //!
-//! Descriptions, defaults and examples come from the `jobq.toml` at the root, which documents every key. The check is
+//! Descriptions, defaults and examples come from `reference.toml`, which documents every key. The check is
 //! stricter than a schema can be: it knows the constraints between keys, and the ranges of durations.
 
 use jobq_queue::{JobType, TypePattern};
@@ -10,15 +10,24 @@ use super::check::{DECLARED, DeclaredTable};
 use super::section::{DeclaredKey, table_schema};
 
 /// The annotated `jobq.toml`, which has a comment and a value for every key.
-const DOCUMENT: &str = include_str!("../embedded/jobq.toml");
+const DOCUMENT: &str = include_str!("../reference.toml");
 
 /// Returns the schema, in JSON Schema 2020-12.
 pub fn schema() -> Value {
     let document = Document::read();
     let mut properties = Map::new();
+    let mut definitions = Map::new();
     for DeclaredTable { name, keys } in DECLARED.iter() {
-        let described = |key: &DeclaredKey| DeclaredKey { name: key.name, schema: document.described(name, key) };
-        let table = table_schema(&keys.iter().map(described).collect::<Vec<_>>());
+        let mut described = Vec::new();
+        for key in keys {
+            let schema = if matches!(*name, "defaults" | "jobs" | "grants" | "plans") {
+                document.of_job_type(name, key, &mut definitions)
+            } else {
+                document.described(name, key)
+            };
+            described.push(DeclaredKey { name: key.name, schema });
+        }
+        let table = table_schema(&described);
         let schema = match *name {
             "jobs" => by_name("Job types by name, each with its settings and grants.", TypePattern::PATTERN, &table),
             "grants" => by_name("Grants that job types share, by name.", ".", &table),
@@ -36,6 +45,7 @@ pub fn schema() -> Value {
         "type": "object",
         "properties": properties,
         "additionalProperties": false,
+        "$defs": definitions,
     })
 }
 
@@ -115,56 +125,32 @@ impl Document {
         Self { entries }
     }
 
+    /// Returns a reference to the definition of a job type's key, which several tables share. The first table that has
+    /// the key adds it to `definitions`.
+    fn of_job_type(&self, table: &str, key: &DeclaredKey, definitions: &mut Map<String, Value>) -> Value {
+        definitions.entry(key.name).or_insert_with(|| self.described(table, key));
+        json!({ "$ref": format!("#/$defs/{}", key.name) })
+    }
+
     /// Returns the schema of a key, extended with its description and with its default or an example.
     fn described(&self, table: &str, key: &DeclaredKey) -> Value {
         let mut schema = key.schema.clone();
-        if let Some(entry) = self.own_entry(table, key.name) {
-            schema["description"] = json!(entry.description);
-            if let Some(value) = &entry.value {
-                if matches!(table, "jobs" | "grants" | "plans" | "schedules" | "hooks") {
-                    schema["examples"] = json!([value]);
-                } else {
-                    schema["default"] = value.clone();
-                }
+        let Some(entry) = self.find(table, key.name) else { return schema };
+        schema["description"] = json!(entry.description);
+        if let Some(value) = &entry.value {
+            let is_example = entry.section != table;
+            if is_example {
+                schema["examples"] = json!([value]);
+            } else {
+                schema["default"] = value.clone();
             }
-        } else if matches!(table, "jobs" | "plans")
-            && let Some(entry) = self.find(key.name, |section| section == "defaults")
-        {
-            schema["description"] = json!(entry.description);
         }
         schema
     }
 
-    /// Finds the entry that documents `key` of `table` in `DOCUMENT`. For the table `jobs`, returns `None` if the key
-    /// is documented under `[defaults]` and not in the main `[jobs.NAME]` example.
-    fn own_entry(&self, table: &str, key: &str) -> Option<&Documented> {
-        match table {
-            "jobs" => {
-                if let Some(entry) = self.find(key, |section| Some(section) == self.example_of_a_type()) {
-                    return Some(entry);
-                }
-                if self.find(key, |section| section == "defaults").is_some() {
-                    return None;
-                }
-                // Search the other examples of `[jobs.NAME]`. `handler` is documented in a separate example, because
-                // `handler = "external"` can't be combined with some keys of the main one.
-                self.find(key, |section| section.starts_with("jobs."))
-            }
-            "grants" => self.own_entry("jobs", key),
-            "plans" => self.find(key, |section| section.starts_with("plans.")).or_else(|| self.own_entry("jobs", key)),
-            "schedules" | "hooks" => self.find(key, |section| section.split('.').next() == Some(table)),
-            _ => self.find(key, |section| section == table),
-        }
-    }
-
-    fn find(&self, key: &str, is_in_section: impl Fn(&str) -> bool) -> Option<&Documented> {
-        self.entries.iter().find(|entry| is_in_section(&entry.section) && entry.key == key)
-    }
-
-    /// Returns the main example of a `[jobs.NAME]` table, which is the one that sets `plugin`.
-    fn example_of_a_type(&self) -> Option<&str> {
-        let example = self.entries.iter().find(|entry| entry.section.starts_with("jobs.") && entry.key == "plugin")?;
-        Some(&example.section)
+    /// Finds the entry for `key` in the section `table`, or in one of its examples, such as `[jobs.invoice]`.
+    fn find(&self, table: &str, key: &str) -> Option<&Documented> {
+        self.entries.iter().find(|entry| entry.section.split('.').next() == Some(table) && entry.key == key)
     }
 }
 

@@ -72,7 +72,7 @@ fn a_man_page_has_each_section_once() {
 fn check_prints_the_schema_that_is_committed() {
     let project = TestProject::new("");
     let output = project.jobq(&["check", "--schema"]);
-    let copy = jobq_harness::repository().join("jobq.schema.json");
+    let copy = jobq_harness::repository().join("host/config/jobq.schema.json");
     assert_eq!(output.code, 0);
     assert!(output.stdout == fs::read_to_string(copy).unwrap(), "BLESS=1 cargo test -p jobq-config updates it");
 }

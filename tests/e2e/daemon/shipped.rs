@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde_json::Value;
 
-use crate::project::{TestProject, plugins_table};
+use crate::project::TestProject;
 
 fn repository(path: &str) -> PathBuf {
     jobq_harness::repository().join(path)
@@ -26,8 +26,7 @@ fn project() -> TestProject {
     for file in ["examples/request.json", "examples/data/sales.csv", "examples/images/sunset.jpg"] {
         fs::copy(repository(file), project.path(file)).unwrap();
     }
-    let with_shared_cache = settings.replacen("\n[plugins]\n", &plugins_table(), 1);
-    fs::write(project.path("jobq.toml"), with_shared_cache).unwrap();
+    project.configure(&settings);
     project
 }
 

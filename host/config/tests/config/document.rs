@@ -1,4 +1,4 @@
-//! The `jobq.toml` that ships documents every key, with its default.
+//! `reference.toml` documents every key, with its default.
 
 use std::fs;
 use std::path::Path;
@@ -8,32 +8,37 @@ use jobq_config::{Settings, check, keys};
 use super::environment;
 use super::rendering::render;
 
+/// The type that delivers the messages of the example's hook.
+const WEBHOOK: &str = "[jobs.webhook]\nhttp = ['https://hooks.example.com']\n";
+
 #[test]
-fn it_changes_nothing_but_adds_the_bundled_job_types() {
-    let mut shipped = checked(&document());
-    assert_eq!(shipped.notes, Vec::<String>::new());
+fn it_changes_nothing() {
+    assert_eq!(render(&checked(&document())), render(&checked("")));
+}
+
+#[test]
+fn the_example_at_the_root_configures_the_bundled_job_types() {
+    let example = checked(&fs::read_to_string(jobq_harness::repository().join("jobq.toml")).unwrap());
+    assert_eq!(example.notes, Vec::<String>::new());
     assert_eq!(
-        shipped.plugins.types.keys().collect::<Vec<_>>(),
+        example.plugins.types.keys().collect::<Vec<_>>(),
         ["flaky", "generate_report", "process_csv", "send_email", "thumbnail", "webhook"]
     );
-    let grants = shipped.worker.job_types.of("process_csv").grants.clone();
-    assert_eq!((grants.dirs[0].guest.as_str(), grants.dirs[0].write), ("/data", false));
-    shipped.plugins.types.clear();
-    shipped.worker.job_types.by_type.clear();
-    assert_eq!(render(&shipped), render(&checked("")));
+    // `plugin add` copies only a plugin's own section, so it must not rely on other defaults.
+    assert_eq!(example.worker.job_types.defaults(), checked("").worker.job_types.defaults());
 }
 
 #[test]
 fn every_commented_default_is_the_default() {
-    let (defaults, _example) =
-        uncommented().split_once("[jobs.process_csv]").map(|(a, b)| (a.to_owned(), b.to_owned())).unwrap();
-    assert_eq!(render(&checked(&defaults)), render(&checked("")));
+    let document = uncommented();
+    let (defaults, _examples) = document.split_once("[jobs.invoice]").unwrap();
+    assert_eq!(render(&checked(defaults)), render(&checked("")));
 }
 
 #[test]
 fn every_commented_key_is_read() {
-    let settings = checked(&uncommented());
-    let example = settings.worker.job_types.of("invoice");
+    let settings = checked(&(uncommented() + WEBHOOK));
+    let example = settings.resolve("invoice").options;
     assert_eq!(settings.plugins.types["invoice"].file.as_deref(), Some("invoice.wasm"));
     assert!(example.concurrency.is_some());
     assert_eq!(
@@ -94,7 +99,7 @@ fn every_key_has_a_comment_above() {
 }
 
 fn document() -> String {
-    fs::read_to_string(jobq_harness::repository().join("jobq.toml")).unwrap()
+    fs::read_to_string(jobq_harness::repository().join("host/config/reference.toml")).unwrap()
 }
 
 /// Returns whether a line is a commented-out key, and not prose (`# text`), a table (`#[table]`) or `#:schema`.

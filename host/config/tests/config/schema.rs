@@ -1,4 +1,4 @@
-//! The JSON Schema of the settings: the copy at the root, its descriptions, and what it accepts.
+//! The JSON Schema of the settings: the committed copy, its descriptions, and what it accepts.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,20 +10,20 @@ fn root(name: &str) -> PathBuf {
     jobq_harness::repository().join(name)
 }
 
-/// `BLESS=1` updates the schema file at the root of the repository.
+/// `BLESS=1` updates the committed copy.
 #[test]
-fn the_copy_at_the_root_is_what_check_prints() {
+fn the_committed_copy_is_what_check_prints() {
     let printed = serde_json::to_string_pretty(&schema()).unwrap() + "\n";
     if std::env::var_os("BLESS").is_some() {
-        fs::write(root("jobq.schema.json"), &printed).unwrap();
+        fs::write(root("host/config/jobq.schema.json"), &printed).unwrap();
     }
-    let copy = fs::read_to_string(root("jobq.schema.json")).unwrap_or_default();
+    let copy = fs::read_to_string(root("host/config/jobq.schema.json")).unwrap_or_default();
     assert!(copy == printed, "jobq.schema.json is out of date: BLESS=1 cargo test -p jobq-config updates it");
 }
 
 #[test]
 fn every_key_is_described() {
-    let schema = schema();
+    let schema = expanded_schema();
     let mut count = 0;
     for (section, table) in schema["properties"].as_object().unwrap() {
         if let Some(named) = table["patternProperties"].as_object() {
@@ -34,6 +34,21 @@ fn every_key_is_described() {
         }
     }
     assert!(count > keys().len(), "the keys of [defaults] occur twice: {count} of {}", keys().len());
+}
+
+/// Returns the schema with each reference replaced by its definition.
+pub(super) fn expanded_schema() -> Value {
+    fn expand(value: &mut Value, schema: &Value) {
+        if let Some(pointer) = value["$ref"].as_str() {
+            *value = schema.pointer(pointer.trim_start_matches('#')).unwrap().clone();
+        }
+        for inner in value.as_object_mut().into_iter().flat_map(|object| object.values_mut()) {
+            expand(inner, schema);
+        }
+    }
+    let mut expanded = schema();
+    expand(&mut expanded, &schema());
+    expanded
 }
 
 fn check_descriptions(path: &str, table: &Value, count: &mut usize) {
@@ -51,7 +66,7 @@ fn check_descriptions(path: &str, table: &Value, count: &mut usize) {
 
 #[test]
 fn every_default_and_every_example_fits_its_own_shape() {
-    let schema = schema();
+    let schema = expanded_schema();
     for section in ["queue", "worker", "plugins", "http", "server", "retention", "defaults"] {
         for (key, shape) in schema["properties"][section]["properties"].as_object().unwrap() {
             let default = shape.get("default").unwrap_or_else(|| panic!("{section}.{key} has no default"));

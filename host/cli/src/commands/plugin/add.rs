@@ -69,7 +69,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         Err(error) => return Err(error).with_context(|| format!("cannot read `{}`", file.display())),
     };
 
-    let section = if settings.names(name) { None } else { Some(plugin.settings()) };
+    let section = if settings.resolve(name).has_table() { None } else { Some(plugin.settings()?) };
     if let Some(section) = &section {
         add_section(name, section, settings_file)?;
     }
@@ -85,7 +85,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 /// Returns the path to install the plugin at. Fails if its type has another handler.
 fn destination(name: &str, settings: &Settings) -> Result<PathBuf, Failure> {
     let file = format!("{name}.wasm");
-    let is_taken = settings.worker.job_types.of(name).is_external
+    let is_taken = settings.resolve(name).options.is_external
         || settings
             .plugins
             .types
@@ -123,7 +123,7 @@ fn add_section(name: &str, section: &str, file: &Path) -> anyhow::Result<()> {
     problems.retain(|problem| problem.affects(name));
     jobq_config::ConfigError::unless_empty(problems).map_err(refused)?;
 
-    for dir in &settings.worker.job_types.of(name).grants.dirs {
+    for dir in &settings.resolve(name).options.grants.dirs {
         fs::create_dir_all(&dir.host).with_context(|| format!("cannot create `{}`", dir.host.display()))?;
     }
     // The file is appended to rather than replaced, so that it keeps its owner, mode and links.

@@ -25,7 +25,7 @@ const REGENERATE: &str = "BLESS=1 cargo test --test e2e docs::reference";
 
 #[test]
 fn the_settings_page_is_up_to_date() {
-    check("settings", "jobq.toml", &settings::page());
+    check("settings", "host/config/reference.toml", &settings::page());
 }
 
 #[test]

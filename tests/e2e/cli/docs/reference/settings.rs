@@ -1,4 +1,5 @@
-//! `settings.md`, from the commented-out keys of `jobq.toml`. The daemon's tests check those against the parser.
+//! `settings.md`, from the commented-out keys of `reference.toml`. The tests of `jobq-config` check those
+//! against the parser.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +10,7 @@ const INTRODUCTION: &str = "jobq reads its settings from `jobq.toml`. Each key i
     except under `jobs`, `schedules` and `hooks`, where the values are examples.";
 
 pub(super) fn page() -> Vec<String> {
-    let file = Document::read("jobq.toml").text;
+    let file = Document::read("host/config/reference.toml").text;
     let (header, tables) = file.split_once("\n\n").unwrap();
     let mut blocks = vec![INTRODUCTION.to_owned()];
     // The first two paragraphs are about the file itself.
@@ -22,18 +23,11 @@ pub(super) fn page() -> Vec<String> {
         if let Some(name) = line.strip_prefix("#[").or(line.strip_prefix('[')) {
             let (section, is_named) =
                 name.split_once('.').map_or((name.trim_end_matches(']'), false), |(section, _)| (section, true));
-            // Named tables that aren't commented out configure the bundled plugins.
-            table = match (is_named, line.starts_with('#')) {
-                (false, _) => section.to_owned(),
-                (true, true) => format!("{section}.NAME"),
-                (true, false) => String::new(),
-            };
-            if !table.is_empty() && seen.insert(table.clone()) {
+            table = if is_named { format!("{section}.NAME") } else { section.to_owned() };
+            if seen.insert(table.clone()) {
                 blocks.extend([format!("## {section}"), comment]);
             }
-        } else if !table.is_empty()
-            && let Some(setting) = line.strip_prefix('#')
-        {
+        } else if let Some(setting) = line.strip_prefix('#') {
             let key = format!("{table}.{}", setting.split(" = ").next().unwrap());
             if seen.insert(key.clone()) {
                 blocks.extend([format!("### `{key}`"), comment, code_block("toml", setting)]);
