@@ -28,7 +28,7 @@ mod telemetry;
 mod tenants;
 
 pub use self::attempt::end::{AttemptEnd, decide};
-pub use self::attempt::step_retry::FailedTry;
+pub use self::attempt::steps::FailedTry;
 pub use self::backlog::{Backlog, Room};
 pub use self::catalogue::job_types::{HandlerSource, JobTypes, Owner, PluginFiles, ResolvedType, Suspension};
 pub use self::catalogue::options::{Ceiling, FollowUpLimits, JobTypeOptions};

@@ -3,7 +3,6 @@
 pub(crate) mod call;
 mod checkpoint;
 pub(crate) mod debug_info;
-mod dirs;
 mod halt;
 pub(crate) mod outcome;
 mod prepare;
@@ -11,4 +10,3 @@ pub(crate) mod request;
 pub(crate) mod run;
 pub(crate) mod state;
 pub(crate) mod trace;
-pub(crate) mod wasi;

@@ -1,12 +1,14 @@
-//! The steps of a running job. They are loaded on first use, and each write completes before the guest continues.
+//! The steps and waits of a running job, and when a failed step is tried again.
+//!
+//! The steps are loaded on first use, and each write completes before the guest continues.
 
 use std::sync::Arc;
 use std::time::Instant;
 
 use async_trait::async_trait;
 use jobq_queue::{
-    Claimed, Digest, Id, JobType, Lease, NextTry, StepBegin, StepFinish, StepWait, StepWrite, StoreError,
-    WaitCondition, WriteContext,
+    Claimed, Digest, Id, JobType, Lease, NamedWait, NextTry, Outcome, StepBegin, StepFail, StepFinish, StepWait,
+    StepWrite, StoreError, Tries, WaitCondition, WaitReply, WriteContext,
 };
 use jobq_sandbox::{
     RecordedStep, StepError, StepFailure, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited,
@@ -16,8 +18,6 @@ use tokio::sync::Mutex;
 use super::database_waits::DatabaseWaits;
 use super::outbox::Outbox;
 use super::record::with_follow_ups;
-use super::step_retry::FailedTry;
-use super::wait;
 use crate::JobTypeOptions;
 use crate::machine::steps::{Next, StepCache, recorded};
 use crate::retry::retry_transient;
@@ -184,7 +184,7 @@ impl Steps for JobSteps {
             lease: self.lease.clone(),
             attempt: self.attempt,
             digest: self.digest,
-            waits: wait::named_waits(waits, &cache)?,
+            waits: named_waits(waits, &cache)?,
             readable: self.type_options.read_results.clone(),
             max_size: cache.room(),
             suspends: mode == WaitMode::Suspend,
@@ -196,7 +196,7 @@ impl Steps for JobSteps {
         }
         let reply =
             self.retried("store a wait", || self.pool.store.wait(WriteContext::local(), request.clone())).await?;
-        let waited = wait::waited(reply)?;
+        let waited = waited(reply)?;
         for wait in &request.waits {
             cache.waiting(&wait.name, wait.position);
         }
@@ -226,6 +226,89 @@ fn step_error(error: StoreError) -> StepError {
     }
 }
 
+/// A try of a step that has ended without a value.
+#[derive(Clone, Copy, Debug)]
+pub struct FailedTry {
+    /// When the handler wants the step to be tried again.
+    pub retry: StepRetry,
+    /// How many earlier tries have failed.
+    pub earlier_failures: u32,
+    /// How many tries may fail: the step's own limit, or else the job's. If `None`, the job type's limit applies.
+    pub limit: Option<u32>,
+}
+
+impl FailedTry {
+    /// Applies the type's retry policy to the step, as if it were a job. `chance` sets the jitter of the delay, and
+    /// must be uniformly random between 0 and 1.
+    pub fn next(self, type_options: &JobTypeOptions, chance: f64) -> NextTry {
+        let asked = match self.retry {
+            StepRetry::Never => return NextTry::Never,
+            StepRetry::Snooze(delay) => return NextTry::Snooze(delay),
+            StepRetry::After(delay) => type_options.retry_after(Some(delay)),
+            StepRetry::Backoff => None,
+        };
+        let earlier = vec![Outcome::Failed; self.earlier_failures as usize];
+        let tries =
+            Tries { attempt: self.earlier_failures + 1, max_attempts: self.limit, earlier: &earlier, warm: false };
+        match type_options.policy.after_failure(Outcome::Failed, tries, asked, chance) {
+            jobq_queue::Next::Retry(delay) => NextTry::After(delay),
+            jobq_queue::Next::Dead => NextTry::Never,
+        }
+    }
+
+    /// Returns the request that stores this try of the step `name`.
+    pub(crate) fn request(
+        self,
+        lease: &Lease,
+        name: &str,
+        failure: &StepFailure,
+        type_options: &JobTypeOptions,
+    ) -> StepFail {
+        let asked = if let StepRetry::After(delay) = self.retry { Some(delay) } else { None };
+        StepFail {
+            lease: lease.clone(),
+            name: name.to_owned(),
+            error: failure.to_string(),
+            details: serde_json::json!(failure).to_string(),
+            next: self.next(type_options, fastrand::f64()),
+            group_hold: type_options.group_hold(asked),
+        }
+    }
+}
+
+/// Converts a handler's waits to the store's form. Fails if an id is invalid, or the job would have too many steps.
+pub(crate) fn named_waits(waits: &[Wait], cache: &StepCache) -> Result<Vec<NamedWait>, StepError> {
+    let positions = cache.positions(waits.iter().map(|wait| wait.name.as_str()))?;
+    let mut named = Vec::new();
+    for (wait, position) in waits.iter().zip(positions) {
+        named.push(NamedWait { name: wait.name.clone(), position, condition: condition(&wait.condition)? });
+    }
+    Ok(named)
+}
+
+fn condition(wait_for: &WaitFor) -> Result<WaitCondition, StepError> {
+    Ok(match wait_for {
+        WaitFor::Sleep(duration) => WaitCondition::Sleep(*duration),
+        WaitFor::Signal { timeout } => WaitCondition::Signal { timeout: *timeout },
+        WaitFor::Backoff => WaitCondition::Backoff,
+        WaitFor::Jobs(ids) => {
+            let parsed: Result<_, _> = ids.iter().map(|id| Id::parse(id)).collect();
+            WaitCondition::Jobs(parsed.map_err(|error| StepError::Invalid(error.to_string()))?)
+        }
+    })
+}
+
+/// Converts the store's reply to a wait into what the handler receives.
+pub(crate) fn waited(reply: WaitReply) -> Result<Waited, StepError> {
+    match reply {
+        WaitReply::Done(index, value) => Ok(Waited::Done((index, value))),
+        WaitReply::Suspend(delay) => Ok(Waited::Suspend(delay)),
+        WaitReply::TooLarge => Err(StepError::TotalTooLarge),
+        WaitReply::Refused(reason) => Err(StepError::Invalid(reason)),
+        WaitReply::LeaseLost => Err(StepError::LeaseLost),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -235,5 +318,28 @@ mod tests {
         let refusal = step_error(StoreError::Corrupt("page 7".to_owned())).of("step", "charge");
         assert!(refusal.message.contains("the database is damaged: page 7"), "{refusal}");
         assert!(!refusal.is_fatal);
+    }
+
+    use std::time::Duration;
+
+    fn next(retry: StepRetry, earlier_failures: u32, limit: Option<u32>) -> NextTry {
+        FailedTry { retry, earlier_failures, limit }.next(&JobTypeOptions::default(), 0.5)
+    }
+
+    #[test]
+    fn a_step_backs_off_until_it_has_used_its_tries() {
+        assert_eq!(next(StepRetry::Backoff, 0, None), NextTry::After(Duration::from_secs(5)));
+        assert_eq!(next(StepRetry::Backoff, 1, None), NextTry::After(Duration::from_secs(10)));
+        assert_eq!(next(StepRetry::Backoff, 2, None), NextTry::Never);
+        assert_eq!(next(StepRetry::Backoff, 0, Some(1)), NextTry::Never);
+        assert_eq!(next(StepRetry::Never, 0, None), NextTry::Never);
+    }
+
+    #[test]
+    fn a_delay_uses_a_try_and_a_snooze_does_not() {
+        let delay = Duration::from_secs(7);
+        assert_eq!(next(StepRetry::After(delay), 0, None), NextTry::After(delay));
+        assert_eq!(next(StepRetry::After(delay), 0, Some(1)), NextTry::Never);
+        assert_eq!(next(StepRetry::Snooze(delay), 0, Some(1)), NextTry::Snooze(delay));
     }
 }

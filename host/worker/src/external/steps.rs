@@ -13,7 +13,7 @@ use super::attempts::end;
 use super::workers::{ExternalWorkers, LeaseEndReason, Report, Reported, cut, in_trace_of};
 use crate::JobTypeOptions;
 use crate::attempt::record::with_follow_ups;
-use crate::attempt::step_retry::FailedTry;
+use crate::attempt::steps::FailedTry;
 use crate::attempt::steps::written;
 use crate::machine::steps::{StepCache, outcome, replay};
 

@@ -11,7 +11,7 @@ use jobq_sandbox::{FirstWait, StepLimits, Wait, WaitMode, Waited};
 use super::steps::{Checked, StepRequestError};
 use super::workers::{ExternalWorkers, LeaseEndReason, Report, Reported};
 use crate::JobTypeOptions;
-use crate::attempt::wait;
+use crate::attempt::steps::{named_waits, waited};
 use crate::machine::steps::{StepCache, replay};
 
 impl ExternalWorkers {
@@ -83,11 +83,11 @@ impl ExternalWorkers {
             lease: lease.clone(),
             attempt: job.attempt,
             digest: None,
-            waits: wait::named_waits(waits, &steps)?,
+            waits: named_waits(waits, &steps)?,
             readable: JobTypeOptions::of_attempt(job).read_results,
             max_size: steps.room(),
             suspends: mode == WaitMode::Suspend,
         };
-        Ok(wait::waited(self.pool.store.wait(context, request).await?)?)
+        Ok(waited(self.pool.store.wait(context, request).await?)?)
     }
 }

@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::WorkerOptions;
-use crate::attempt::source::Source;
+use crate::attempt::run::Source;
 use crate::attempt::{record, run};
 use crate::machine::dispatch::{Action, Capacity, Dispatch, Event, PatternShare, PollIntervals};
 use crate::machine::drain::{Drain, DrainAction};

@@ -1,11 +1,10 @@
 //! The state that the tasks of a pool share.
 
-mod attempts;
+pub(crate) mod attempts;
 mod cpu_runtime;
 mod demand;
 mod follow_ups;
 mod health;
-pub(crate) mod in_flight;
 mod lifecycle;
 pub(crate) mod reloads;
 pub(crate) mod shared_settings;

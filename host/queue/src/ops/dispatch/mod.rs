@@ -10,5 +10,4 @@ pub(crate) mod obstacle;
 pub(crate) mod rates;
 mod running;
 pub(crate) mod tenant_limits;
-pub(crate) mod type_claim;
 pub(crate) mod types;

@@ -1,7 +1,6 @@
 //! The SQL that moves a job between states and records its history.
 
 pub(crate) mod acted_on;
-mod add;
 mod aliases;
 mod assignment;
 pub(crate) mod attempts;
@@ -17,7 +16,6 @@ pub(crate) mod expire;
 pub(crate) mod fence;
 pub(crate) mod heartbeat;
 pub(crate) mod holders;
-mod insert;
 pub(crate) mod lease_state;
 pub(crate) mod logs;
 pub(crate) mod replace;

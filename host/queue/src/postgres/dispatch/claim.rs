@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use super::{lease, scan};
 use crate::ops::dispatch::backend::{ClaimBackend, Pick, Scan, Survey};
 use crate::ops::dispatch::claim as planner;
-use crate::ops::dispatch::type_claim::LOCKED_DELAY;
+use crate::ops::dispatch::claim::LOCKED_DELAY;
 use crate::ops::indexes::from_index;
 use crate::ops::locks;
 use crate::ops::query::waiting::{self, FEW_TYPES};
