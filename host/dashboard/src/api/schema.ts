@@ -361,10 +361,10 @@ export interface components {
             language: components["schemas"]["CodeLanguage"];
             /** @description The names of the secrets. Their values can't be read. */
             secrets: string[];
-            /** @description The settings as they were deployed. */
+            /** @description The settings as they were deployed; `null` if what is stored isn't a JSON object. */
             settings: {
                 [key: string]: unknown;
-            };
+            } | null;
             /** @description The job type. */
             type: string;
             /**
@@ -395,10 +395,10 @@ export interface components {
             language: components["schemas"]["CodeLanguage"];
             /** @description The names of the secrets. Their values can't be read. */
             secrets: string[];
-            /** @description The settings as they were deployed. */
+            /** @description The settings as they were deployed; `null` if what is stored isn't a JSON object. */
             settings: {
                 [key: string]: unknown;
-            };
+            } | null;
             /** @description The script; `null` if the code isn't text, or is larger than 1 MiB. */
             source: string | null;
             /** @description The job type. */
@@ -451,10 +451,10 @@ export interface components {
             language: components["schemas"]["CodeLanguage"];
             /** @description The names of the secrets. Their values can't be read. */
             secrets: string[];
-            /** @description The settings as they were deployed. */
+            /** @description The settings as they were deployed; `null` if what is stored isn't a JSON object. */
             settings: {
                 [key: string]: unknown;
-            };
+            } | null;
             /** @description The job type. */
             type: string;
             /**
