@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from support.waiting import wait
 from project import Ecosystem
+from support.waiting import wait
 from tools import environment, execute
 
 

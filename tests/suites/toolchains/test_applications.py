@@ -10,9 +10,9 @@ import pytest
 
 import sdk
 from application import EXTERNAL, Application, enqueue, wait_for_log, wait_for_result
-from support.waiting import wait
 from project import NPM
-from tools import HERE, REPO, TIMEOUT
+from support.waiting import wait
+from tools import HERE, TIMEOUT
 
 HANDLER = "export const handle = () => 1"
 

@@ -14,8 +14,8 @@ from datetime import datetime
 import pytest
 
 from daemon import delay, output
-from support.waiting import wait
 from project import TEMPLATES, Project
+from support.waiting import wait
 from tools import HERE, REPO, execute
 
 SETTINGS = """

@@ -9,8 +9,8 @@ import pytest
 
 import sdk
 from application import EXTERNAL, Application, enqueue, wait_for_log, wait_for_result
-from support.waiting import wait
 from project import PYPI
+from support.waiting import wait
 from tools import REPO, UV, python_with
 
 ENGINE_VERSIONS = dict(re.findall(r"^([\w-]+)==(\S+)", (REPO / "guest-sdk/python/engine/packages.txt").read_text(), re.M))

@@ -1,6 +1,5 @@
 import contextvars
 import logging
-import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any

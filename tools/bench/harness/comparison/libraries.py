@@ -13,8 +13,8 @@ from harness.comparison.session import Session
 from harness.plan import Plan
 from harness.processes import Failure, log, time_limit
 from harness.services import postgres, slow_api
-from support.ports import free_port
 from harness.services.daemon import Access
+from support.ports import free_port
 
 ROUNDS = 5
 
