@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
+use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -9,8 +10,8 @@ use std::time::Duration;
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions as Database, SqliteStore};
 use jobq_queue::{
-    DropSteps, Filter, Id, Job, JobType, LogCursor, NewJob, Outcome, Payload, Recipient, RetryPolicy, Signal, Status,
-    WriteContext,
+    DropSteps, Filter, Id, Job, JobType, LogCursor, NewJob, Outcome, Payload, Quota, Recipient, RetryPolicy, Signal,
+    Status, TypeLimits, WriteContext,
 };
 use jobq_sandbox::{FollowUp, Limits};
 use jobq_worker::{JobError, JobTypeOptions, JobTypes, NativeHandlers, NativeJob, Pool, Setup, WorkerOptions};
@@ -24,12 +25,18 @@ struct App {
 
 impl App {
     fn new() -> Self {
+        Self::with_limits(TypeLimits::default())
+    }
+
+    /// Gives every type these `queue_limits`.
+    fn with_limits(queue_limits: TypeLimits) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let store = Arc::new(SqliteStore::open(Database::new(dir.path().join("q.db")), OpenMode::Create).unwrap());
         let type_options = |timeout| {
             let limits = Limits { timeout, ..Limits::default() };
             JobTypeOptions {
                 limits,
+                queue_limits,
                 policy: RetryPolicy { max_attempts: 1, ..RetryPolicy::default() },
                 ..JobTypeOptions::default()
             }
@@ -103,6 +110,15 @@ async fn a_stopped_pool_claims_no_job_that_is_enqueued_later() {
         store.enqueue(WriteContext::local(), vec![job]).await.unwrap();
         assert_eq!(store.find(&id).await.unwrap().unwrap().status, Status::Pending, "round {round}");
     }
+}
+
+#[tokio::test]
+async fn a_type_without_a_table_runs_under_the_default_limits() {
+    let total = Quota { max_running: NonZeroU32::new(1), rate: None };
+    let limits = TypeLimits { total, ..TypeLimits::default() };
+    let app = App::with_limits(limits);
+    app.run("echo").await;
+    assert_eq!(app.store.types().await.unwrap().by_type["echo"].limits, limits);
 }
 
 async fn endless(job: NativeJob) -> Result<String, JobError> {

@@ -25,8 +25,8 @@ use crate::preflight;
 /// How often the files are checked even without an event, because not every file system sends events.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// How long a reload waits for its schedules and limits to reach the queue. If the database is down for longer, reloads
-/// must still go on.
+/// How long a requested reload waits for its schedules and limits to reach the queue. If the database is down for
+/// longer, reloads must still go on.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long attempts wait for a settings file that is being saved, so that a job that is enqueued right after the save
@@ -271,7 +271,6 @@ impl Reloader {
             settings.worker.job_types.copy_table(job_type, &self.in_effect.worker.job_types);
         }
 
-        let has_new_limits = has_new_limits(&self.in_effect, &settings);
         let (reply, response) = oneshot::channel();
         _ = self.links.updates.send(Update { settings: settings.clone(), reply }).await;
         // There is no response if the daemon is stopping.
@@ -283,8 +282,6 @@ impl Reloader {
         }
         if let Some(request) = &mut self.open_request {
             request.changes.extend(applied.changes);
-        }
-        if has_new_limits || self.open_request.is_some() {
             _ = tokio::time::timeout(WRITE_TIMEOUT, applied.written).await;
         }
     }
@@ -357,14 +354,6 @@ fn admit_grants(plan: Plan, exposure: &mut Exposure) -> Plan {
         Some(Err(error)) => Plan::reject(error.problems().to_vec()),
         Some(Ok(())) | None => plan,
     }
-}
-
-/// Returns whether `new` gives any type other queue-wide limits than `old` did.
-fn has_new_limits(old: &Settings, new: &Settings) -> bool {
-    new.worker.job_types.tables().any(|(name, options)| {
-        let before = old.resolve(name.as_str()).options;
-        before.is_out_of_service || before.queue_limits != options.queue_limits
-    })
 }
 
 fn log_rejections(plan: &Plan) {

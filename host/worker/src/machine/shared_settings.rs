@@ -176,8 +176,8 @@ fn load_order(daemon: &Daemon) -> (i64, &str) {
     (daemon.settings.loaded_at_ms, &daemon.worker)
 }
 
-/// Returns the limits that `options` define, even if only as unlimited: those of each table, and those of a ceiling for
-/// each of the `plugins` that is a file under it. A deployment's limits are written when it is loaded.
+/// Returns the limits that `options` define: those of each table, and those that a file among the `plugins` inherits.
+/// A table or a ceiling defines them even if only as unlimited. A deployment's limits are written when it is loaded.
 ///
 /// Rejected settings don't count, because they may lack a limit that the other daemons rely on.
 pub(crate) fn defined_limits(
@@ -187,16 +187,18 @@ pub(crate) fn defined_limits(
 ) -> BTreeMap<JobType, TypeLimits> {
     let with_table = options.job_types.tables().map(|(job_type, _)| job_type.clone());
     let reported = plugins.iter().filter_map(|plugin| JobType::parse(&plugin.job_type).ok());
-    let mut limits = BTreeMap::new();
+    let mut defined = BTreeMap::new();
     for job_type in with_table.chain(reported) {
         let resolved = options.job_types.resolve(job_type.as_str());
-        let is_file_under_ceiling = resolved.ceiling().is_some() && resolved.handler(files) == HandlerSource::File;
+        let limits = resolved.options.queue_limits;
+        let inherits_limits = resolved.ceiling().is_some() || !limits.is_unlimited();
+        let is_defined = resolved.has_table() || (inherits_limits && resolved.handler(files) == HandlerSource::File);
         let is_served = options.types.includes(job_type.as_str()) && !resolved.options.is_out_of_service;
-        if is_served && (resolved.has_table() || is_file_under_ceiling) {
-            limits.insert(job_type.clone(), resolved.options.queue_limits);
+        if is_served && is_defined {
+            defined.insert(job_type.clone(), limits);
         }
     }
-    limits
+    defined
 }
 
 /// Returns the types that `daemon` has a working handler for. Deployed types come and go, so their pattern stands for

@@ -290,12 +290,11 @@ fn local_types(pool: &PoolState, options: &WorkerOptions) -> Vec<JobType> {
     served.filter_map(|name| JobType::parse(&name).ok()).collect()
 }
 
-/// Returns whether a claim of a local type would obey its limits. Those of a table are written with the settings, but
-/// those of a ceiling can be written only once the type's file has appeared.
+/// Returns whether a claim of a local type would obey its limits. They reach the queue a moment after the settings or
+/// the type's file have changed.
 fn has_stored_limits(pool: &PoolState, options: &WorkerOptions, job_type: &JobType) -> bool {
-    let resolved = options.job_types.resolve(job_type.as_str());
-    let limits = resolved.options.queue_limits;
-    resolved.has_table() || limits.is_unlimited() || pool.shared.has_written(job_type, limits)
+    let limits = options.job_types.resolve(job_type.as_str()).options.queue_limits;
+    limits.is_unlimited() || pool.shared.has_written(job_type, limits)
 }
 
 /// Computes what the pool may run: its `local` and its deployed types, unless it is paused or out of disk space.
