@@ -3,8 +3,8 @@
 //! Start with [`load_valid_parts`], which returns the [`Settings`] and every [`Problem`]. [`Location`] finds the file,
 //! and [`Environment`] overrides its values.
 //!
-//! To add a key, declare it under `keys/` and document it in `reference.toml`. The declaration drives both parsing and the
-//! JSON Schema.
+//! To add a key, declare it under `keys/` and document it in `reference.toml`. The declaration drives both parsing and
+//! the JSON Schema.
 //!
 //! Loading reads only the settings file and, on request, the secrets that it names ([`Settings::with_secrets`]).
 //! [`Exposure`] checks the other files that the settings refer to.
@@ -73,8 +73,8 @@ pub fn load_valid_parts(
     }
 }
 
-/// Like [`load_valid_parts`], for a caller that only needs to know which queue to use. It tolerates even a syntax error,
-/// by ignoring the rest of the file, if the rest doesn't mention the queue.
+/// Like [`load_valid_parts`], for a caller that only needs to know which queue to use. After a syntax error, it
+/// ignores the rest of the file instead of failing, provided that the rest doesn't mention the queue.
 ///
 /// # Errors
 ///

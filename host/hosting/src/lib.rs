@@ -1,13 +1,13 @@
-//! Runs code that arrives through the API instead of the plugin directory, and that the operator may not trust.
+//! Runs potentially untrusted code that arrives through the API instead of the plugin directory.
 //!
 //! - A *deployment* is a handler that is stored in the queue, with its settings and secrets. [`Loader`] checks and
 //!   stores new versions, and loads them for the worker pool.
 //! - A *ceiling* is the most that a deployment may ask for. The settings define one for each pattern and each plan.
-//! - A *tenant* is a customer that owns the job types under its name, and whose ceiling is its plan. [`TenantAdmin`]
-//!   signs tenants up, changes them and erases them.
+//! - A *tenant* is a customer that owns the job types prefixed with its name. Its plan is its ceiling. [`TenantAdmin`]
+//!   creates, updates and erases tenants.
 //!
-//! The worker pool knows this crate only as a [`DeploymentLoader`](jobq_worker::DeploymentLoader). It decides when to
-//! load a type, and the queue decides whose turn it is, because both are part of scheduling.
+//! The worker pool calls this crate only through [`DeploymentLoader`](jobq_worker::DeploymentLoader). Scheduling
+//! happens elsewhere: the pool decides when to load a type, and the queue decides which tenant is served next.
 
 mod ceiling;
 mod deployments;

@@ -1,4 +1,4 @@
-//! Enforces a `max_pending`, whether a ceiling's or the server's, without counting the waiting jobs for every new one.
+//! Enforces the `max_pending` of a ceiling or of the server, without counting the waiting jobs on every enqueue.
 //!
 //! The number of waiting jobs is estimated from a recent count, plus the jobs that this daemon has admitted and that
 //! hadn't been written when the count began. Jobs that other daemons admit are noticed by the next count.
@@ -15,8 +15,8 @@ use parking_lot::Mutex;
 /// The longest time for which a count is used.
 const MAX_AGE: Duration = Duration::from_secs(1);
 
-/// Before jobs are refused, they are counted again, unless the last count ended less than this multiple of its duration
-/// ago. That limits the load that refused requests cause.
+/// A count that leaves no room can be reused for this many times as long as it took. After that, the jobs are counted
+/// again before a request is refused. This limits the load that refused requests cause.
 const REUSE_FACTOR: u32 = 5;
 
 /// The estimates of all patterns.
@@ -47,7 +47,7 @@ struct Count {
     took: Duration,
 }
 
-/// Room for jobs that are about to be written. Drop it when the write has committed or failed.
+/// A reservation for jobs that are about to be written. Drop it when the write has committed or failed.
 pub struct Room {
     backlog: Arc<Backlog>,
     jobs: u64,
@@ -58,7 +58,7 @@ impl Backlogs {
     pub(crate) fn of(&self, pattern: &TypePattern) -> Arc<Backlog> {
         let mut backlogs = self.0.lock();
         if !backlogs.contains_key(pattern) {
-            // Tenants come and go. An estimate that nothing uses holds only a count, which can be made again.
+            // Tenants come and go. An unused estimate is safe to drop, because the jobs can be counted again.
             backlogs.retain(|_, backlog| Arc::strong_count(backlog) > 1 || backlog.has_recent_count());
         }
         backlogs.entry(pattern.clone()).or_insert_with(|| Backlog::new(pattern.clone())).clone()

@@ -1,14 +1,14 @@
-//! Who makes a write, and on which conditions.
+//! The author and the preconditions of a write.
 
 use std::sync::{Arc, LazyLock};
 use std::time::Instant;
 
 use crate::TenantName;
 
-/// Who makes a write, and on which conditions. It is the first parameter of the writes that a client can ask for.
+/// The author and the preconditions of a write. Each write that a client can request takes one as its first parameter.
 ///
-/// Use [`local`](Self::local) for your program's own writes. A server builds one for each request, and there is no
-/// `Default`, so that it has to name every field.
+/// Use [`local`](Self::local) for your program's own writes. A server builds one for each request. There is no
+/// `Default`, so that a server can't forget a field.
 #[derive(Clone, Debug)]
 pub struct WriteContext {
     /// The name that is stored with a manual change, a signal or a deployment, such as `ana@10.0.0.7`.
@@ -16,7 +16,7 @@ pub struct WriteContext {
     /// The write fails with [`StoreError::Refused`](crate::StoreError::Refused) if one of these tenants is being erased
     /// or no longer exists.
     ///
-    /// The check is part of the write's transaction, so a write can't add rows after an erasure has passed them.
+    /// The check is part of the write's transaction, so a write can't add rows that an erasure would miss.
     pub required_tenants: Vec<TenantName>,
     /// The write fails with [`StoreError::Busy`](crate::StoreError::Busy), and is never carried out, if another process
     /// still holds SQLite's write lock at this time. `None` means no deadline.

@@ -17,8 +17,7 @@ static NO_PLAN: LazyLock<Ceiling> = LazyLock::new(Ceiling::default);
 
 /// The catalogue of job types.
 ///
-/// Every question about one type goes through [`resolve`](Self::resolve). The iterators list what the settings define,
-/// and don't say what applies to a type.
+/// Use [`resolve`](Self::resolve) to find out what applies to a type. The iterators only list what the settings define.
 #[derive(Clone, Debug, PartialEq)]
 pub struct JobTypes {
     defaults: Arc<JobTypeOptions>,
@@ -26,7 +25,7 @@ pub struct JobTypes {
     patterns: Arc<BTreeMap<TypePattern, Ceiling>>,
     plans: Arc<BTreeMap<String, Ceiling>>,
     deployments: BTreeMap<JobType, Arc<JobTypeOptions>>,
-    /// The tenants of the queue. A pool keeps those that it was started with current.
+    /// The tenants of the queue. A pool keeps the directory that it was started with up to date.
     pub tenants: TenantDirectory,
     /// The maximum payload size of a follow-up, in bytes. Default 1 MiB.
     pub max_payload: usize,
@@ -39,22 +38,22 @@ pub struct JobTypes {
 pub struct ResolvedType<'a> {
     /// The name that was resolved.
     pub name: &'a str,
-    /// Whose type it is.
+    /// Who owns the type.
     pub owner: Owner<'a>,
     /// The options that its jobs run with.
     pub options: &'a Arc<JobTypeOptions>,
     catalogue: &'a JobTypes,
 }
 
-/// Whose job type it is, and therefore what bounds it.
+/// The owner of a job type, which determines its ceiling.
 #[derive(Clone, Debug)]
 pub enum Owner<'a> {
-    /// The operator's. It has a table of its own, or matches nothing and has the defaults.
+    /// The type belongs to the operator. It has its own table, or it matches nothing and uses the defaults.
     Operator,
-    /// It belongs to whoever may deploy under this pattern, which is the longest that matches.
+    /// The type belongs to whoever may deploy under this pattern, which is the longest that matches.
     Pattern(&'a TypePattern, &'a Ceiling),
-    /// It is under this tenant's prefix. The ceiling is the tenant's plan, whose grants still name the tenant's types
-    /// as `self.*`.
+    /// The type has this tenant's prefix. The ceiling is the tenant's plan, in whose grants `self.*` hasn't been
+    /// expanded yet.
     Tenant(Arc<Tenant>, &'a Ceiling),
 }
 
@@ -69,7 +68,7 @@ pub enum HandlerSource {
     MissingFile,
     /// In the queue, if it has been deployed. The type has a ceiling, so that can happen at any time.
     Deployment,
-    /// These settings have no place for it. A daemon with other settings may still serve it.
+    /// These settings don't define the type. A daemon with other settings may still serve it.
     Unknown,
 }
 
@@ -88,7 +87,7 @@ pub enum Suspension {
     /// Its erasure has begun.
     #[error("the tenant `{0}` is being erased")]
     Erasing(TenantName),
-    /// The settings don't have its plan, which is named.
+    /// Its plan isn't in the settings. The second field is the plan's name.
     #[error("the tenant `{0}` is suspended, because the settings have no plan `{1}`")]
     NoPlan(TenantName, String),
     /// The operator has added a table under its prefix, whose grants the tenant must not be able to use.
@@ -133,9 +132,8 @@ impl JobTypes {
 
     /// Looks up a job type. `name` may also be a pattern, or any text that another process has stored.
     ///
-    /// The first of these that exists decides the owner and the options: the type's table, the plan of the tenant whose
-    /// prefix it has, the longest pattern that matches, and the defaults. A [deployment](Self::set_deployment) replaces
-    /// only the options.
+    /// The owner and the options come from the first of these that exists: the type's table, its tenant's plan, the
+    /// longest matching pattern, or the defaults. A [deployment](Self::set_deployment) replaces only the options.
     pub fn resolve<'a>(&'a self, name: &'a str) -> ResolvedType<'a> {
         let (owner, configured) = if let Some(options) = self.tables.get(name) {
             (Owner::Operator, options)
@@ -194,7 +192,7 @@ impl JobTypes {
         self.tables.iter().map(|(job_type, options)| (job_type, &**options))
     }
 
-    /// Returns the types whose table gives them to external workers, by name.
+    /// Returns the types whose table assigns them to external workers, by name.
     pub fn external(&self) -> impl Iterator<Item = &JobType> {
         self.tables().filter(|(_, options)| options.is_external).map(|(job_type, _)| job_type)
     }
@@ -219,7 +217,7 @@ impl JobTypes {
         self.ceilings().next().is_some()
     }
 
-    /// Returns whether there is a plan, without which no tenant is in service.
+    /// Returns whether any plan is defined. If none is, every tenant is suspended.
     pub fn has_plans(&self) -> bool {
         !self.plans.is_empty()
     }
@@ -244,12 +242,12 @@ impl JobTypes {
 
     /// Gives a type the options of one deployed version, which must already be within its ceiling.
     ///
-    /// Deployments are in the queue, and there may be thousands, so a catalogue has only those that its user has read.
+    /// The queue may hold thousands of deployments, so a catalogue contains only those that the caller has added.
     pub fn set_deployment(&mut self, job_type: JobType, options: JobTypeOptions) {
         self.deployments.insert(job_type, Arc::new(options));
     }
 
-    /// Gives a type the table that it has in `other`, or none if it has none there.
+    /// Copies a type's table from `other`, or removes the table if `other` has none.
     pub fn copy_table(&mut self, job_type: &JobType, other: &Self) {
         match other.tables.get(job_type) {
             Some(options) => self.tables.insert(job_type.clone(), options.clone()),
@@ -274,7 +272,7 @@ impl JobTypes {
 }
 
 impl<'a> ResolvedType<'a> {
-    /// Returns where the type's handler is, on a host that has these `files`. A file comes before a deployment.
+    /// Returns where the type's handler is, on a host that has these `files`. A file overrides a deployment.
     pub fn handler(&self, files: &(impl PluginFiles + ?Sized)) -> HandlerSource {
         if self.options.is_external {
             HandlerSource::External
@@ -311,7 +309,7 @@ impl<'a> ResolvedType<'a> {
         }
     }
 
-    /// Returns why the tenant that owns the type is suspended, if there is one and it is.
+    /// Returns why the type's tenant is suspended, or `None` if the type has no tenant or the tenant is active.
     pub fn suspension(&self) -> Option<Suspension> {
         self.catalogue.suspension(&*self.tenant()?)
     }

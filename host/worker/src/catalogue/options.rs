@@ -1,4 +1,4 @@
-//! The options of one job type, and the ceiling that bounds those of many.
+//! The options of one job type, and the ceiling that limits the options of a set of types.
 
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -12,8 +12,8 @@ use jobq_sandbox::{Command, Grants, Limits};
 #[derive(Clone, Debug, PartialEq)]
 pub struct Ceiling {
     /// The options of each type, which a deployment may only lower. Their
-    /// [`concurrency`](JobTypeOptions::concurrency) also limits all of the types together, and so do a plan's
-    /// [`queue_limits`](JobTypeOptions::queue_limits), apart from those for groups.
+    /// [`concurrency`](JobTypeOptions::concurrency) also limits all of the types together. So do a plan's
+    /// [`queue_limits`](JobTypeOptions::queue_limits), except for the per-group limits.
     pub options: Arc<JobTypeOptions>,
     /// The maximum number of deployed types. Default 100.
     pub max_types: u64,
@@ -66,8 +66,8 @@ pub struct JobTypeOptions {
     pub max_timeout: Duration,
     /// The longest delay that a failed attempt may ask for, typically from a `Retry-After` header. Default: 1 day.
     pub max_retry_after: Duration,
-    /// Whether a delay that a handler asks for after a failure holds the other jobs of its group too. The jobs that
-    /// have no group are held together. Default: no.
+    /// Whether a delay that a handler asks for after a failure holds the other jobs of its group too. Ungrouped
+    /// jobs count as one group. Default: no.
     pub hold_group_on_retry_after: bool,
     /// Whether the steps of a job are kept when it completes. Default: yes.
     pub keep_steps: bool,
@@ -75,8 +75,9 @@ pub struct JobTypeOptions {
     pub read_results: TypeSet,
     /// A job is cancelled if its first attempt has not started this long after it was due. Default: never.
     pub start_within: Option<Duration>,
-    /// The maximum number of concurrent attempts of this type, within [`WorkerOptions::concurrency`](crate::WorkerOptions::concurrency). With `None`, the
-    /// type may use all slots, or seven in eight if other types are served too.
+    /// The maximum number of concurrent attempts of this type, within
+    /// [`WorkerOptions::concurrency`](crate::WorkerOptions::concurrency). With `None`, the type may use all slots, or
+    /// seven in eight if other types are served too.
     pub concurrency: Option<NonZeroU32>,
     /// Limits that apply across all daemons. Default: none.
     pub queue_limits: TypeLimits,
