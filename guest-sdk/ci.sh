@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the unit tests of the Go and Rust SDKs natively, against their fake hosts, and those of the JavaScript bundler.
-# tests/suites/sdk/run tests the SDKs of JavaScript and Python, and tests/toolchains/test_c_sdk.py that of C.
+# tests/suites/sdk/run tests the JavaScript and Python SDKs, and tests/suites/toolchains/test_c_sdk.py the C SDK.
 set -euo pipefail
 cd "$(dirname "$0")"
 source ../tools/venv.sh

@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use super::check::{DECLARED, DeclaredTable};
 use super::section::{DeclaredKey, table_schema};
 
-/// The annotated `jobq.toml`, which has a comment and a value for every key.
+/// The annotated settings file, which has a comment and a value for every key.
 const DOCUMENT: &str = include_str!("../reference.toml");
 
 /// Returns the schema, in JSON Schema 2020-12.
