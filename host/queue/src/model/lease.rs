@@ -99,3 +99,14 @@ impl HeldJob {
     /// The minimum number of bytes that a log line counts for.
     pub const MIN_LINE: u64 = 16;
 }
+
+/// An attempt that is running on any worker.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RunningAttempt {
+    /// The attempt's lease.
+    pub lease: Lease,
+    /// Whether the attempt has [reached its deadline](AttemptRules::is_overdue), by the database's clock.
+    pub is_overdue: bool,
+    /// Whether it is overdue, and its worker [was silent](AttemptRules::was_silent_at_deadline) before that.
+    pub is_abandoned: bool,
+}
