@@ -195,7 +195,8 @@ fn stored_settings_that_cannot_be_read_are_never_taken_for_none() {
     served.project.execute("UPDATE jobs__deployments SET settings = '[1'");
     assert!(served.read("acme", "/v1/types/acme.a/versions")["versions"][0]["settings"].is_null());
 
-    let refused = served.try_deploy("acme.a", &returning("2"));
+    // A request without code keeps the settings.
+    let refused = served.try_deploy("acme.a", &json!({ "language": "js", "secrets": { "KEY": "a new value" } }));
     assert!(refused.json()["detail"].as_str().unwrap().contains("again with `settings`"), "{refused:?}");
     served.deploy("acme.a", &with(returning("2"), "settings", json!({})));
     assert_eq!(served.result("acme.a"), "2");

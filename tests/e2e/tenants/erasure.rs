@@ -113,7 +113,7 @@ fn a_command_that_began_before_an_erasure_adds_no_job_after_it() {
     served.sign_up("acme").deploy("acme.a", &returning("1"));
     let project = &served.project;
     assert!(Command::new("mkfifo").arg(project.path("jobs")).status().unwrap().success());
-    let command = project.command(&["enqueue", "--bulk", "jobs"]).stderr(Stdio::piped()).spawn().unwrap();
+    let command = project.command(&["enqueue", "--force", "--bulk", "jobs"]).stderr(Stdio::piped()).spawn().unwrap();
     // Opening the pipe waits for the command to open it too, which it does after it has read the tenants.
     let mut pipe = fs::File::options().write(true).open(project.path("jobs")).unwrap();
 

@@ -17,7 +17,7 @@ use jobq_harness::eventually;
 use jobq_hosting::with_deployments;
 use jobq_queue::{OpenMode, Store};
 use jobq_sandbox::plugins::PluginTypes;
-use jobq_worker::JobTypes;
+use jobq_worker::{JobTypes, Owner};
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
@@ -207,7 +207,7 @@ impl<'p> Observer<'p> {
 
         let states = self.runtime.block_on(self.store.types()).unwrap();
         let mut limits = states.by_type.get(job_type).map(|state| state.limits).unwrap_or_default();
-        if let (Some(_), Some(plan)) = (resolved.tenant(), &ceiling) {
+        if let Owner::Tenant(_, plan) = &resolved.owner {
             // Each claim brings these along, because they cover all of the tenant's types.
             limits.total = plan.options.queue_limits.total;
         }
