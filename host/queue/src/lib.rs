@@ -29,14 +29,15 @@ pub use self::model::external_worker::{ExternalAttempt, ExternalName};
 pub use self::model::filter::{DigestError, DigestPrefix, Filter, JobTime, Moment, Order, Page, Position};
 pub use self::model::incident::{HookAdvance, HookState, Incident, PendingHookEvents};
 pub use self::model::job::{Job, JobLink, JobSummary, Waiting};
-pub use self::model::lease::{HeldJob, Lease, LeaseState, RunningAttempt, StaleLease, WorkerName};
+pub use self::model::lease::{Lease, StaleLease, WorkerName};
+pub use self::model::lease_state::{HeldJob, LeaseState};
 pub use self::model::log_line::{LogCursor, LogLine, LogPage, LogSource};
 pub use self::model::manual_change::{Edit, Edited, ManualChange};
 pub use self::model::new_job::{Dependency, Due, NewJob, OnDuplicate, Priority};
 pub use self::model::pause::{Obstacle, Pause, PauseScope, TypeState, TypeStates};
 pub use self::model::request::{KeyedResponse, RequestKey};
 pub use self::model::retention::{Lifetime, Pruned, Retention, RetentionByType};
-pub use self::model::rules::{AttemptRules, ExternalRules, RulesByType, TypeRules, attempt_timeout};
+pub use self::model::rules::{AttemptRules, ExternalRules, RulesByType, RunningAttempt, TypeRules, attempt_timeout};
 pub use self::model::schedule::{
     DueSchedules, NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, Tick, Ticked,
 };

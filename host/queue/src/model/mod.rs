@@ -9,6 +9,7 @@ pub(crate) mod filter;
 pub(crate) mod incident;
 pub mod job;
 pub(crate) mod lease;
+pub(crate) mod lease_state;
 pub(crate) mod log_line;
 pub mod manual_change;
 pub(crate) mod new_job;

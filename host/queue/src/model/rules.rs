@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::{JobType, RetryPolicy, Timestamp, TypeSet};
+use crate::{JobType, Lease, RetryPolicy, Timestamp, TypeSet};
 
 /// The settings of a job type that another daemon needs in order to end one of its attempts.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -108,4 +108,15 @@ impl AttemptRules {
         let deadline = started_at.after(attempt_timeout(own, external.timeout, external.max_timeout));
         until.is_none_or(|until| until.since(deadline) < self.lease / 2)
     }
+}
+
+/// An attempt that is running on any worker.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RunningAttempt {
+    /// The attempt's lease.
+    pub lease: Lease,
+    /// Whether the attempt has [reached its deadline](AttemptRules::is_overdue), by the database's clock.
+    pub is_overdue: bool,
+    /// Whether it is overdue, and its worker [was silent](AttemptRules::was_silent_at_deadline) before that.
+    pub is_abandoned: bool,
 }
