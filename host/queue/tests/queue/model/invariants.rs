@@ -11,7 +11,7 @@ use jobq_queue::{
 };
 
 use super::keys::Keys;
-use super::operation::{START_WITHIN, Work};
+use super::operation::{GROUP_HOLD, START_WITHIN, Work};
 use super::revivals::Revivals;
 use super::stop::{Checked, ensure};
 use super::waits::Waits;
@@ -44,6 +44,8 @@ pub(super) struct Oracle {
     pub(super) revivals: Revivals,
     pauses: BTreeMap<String, Pause>,
     limits: BTreeMap<String, TypeLimits>,
+    /// For each type, the end of the longest hold on its jobs without a group.
+    ungrouped_holds: BTreeMap<String, Timestamp>,
     /// The type, group and time of each start since the limits changed or the clock was set back.
     starts: Vec<(String, Option<String>, Timestamp)>,
     now: Option<Timestamp>,
@@ -216,6 +218,9 @@ impl Oracle {
                 ensure!(*is_written || before == self.jobs, "I3: a stale lease changed a job");
                 self.record_work(job, work, *is_written, now);
                 if *is_written {
+                    if matches!(work, Work::Fail { holds_group: true, .. }) {
+                        self.record_hold(find(before, &job.id).unwrap(), now);
+                    }
                     for new in follow_ups.iter().filter(|new| new.key.is_none()) {
                         ensure!(self.job(&new.id).is_some(), "I21: the follow-up {} doesn't exist", new.id);
                     }
@@ -298,6 +303,13 @@ impl Oracle {
         let waiters = || self.jobs.iter().filter(|job| self.known[&job.id].waits.awaited.contains(&child.id));
         waiters().all(|job| job.status.is_terminal())
             && waiters().any(|job| job.status == Status::Cancelled && child.enqueued_by.as_ref() == Some(&job.id))
+    }
+
+    fn record_hold(&mut self, failed: &Job, now: Timestamp) {
+        if failed.group.is_none() {
+            let until = self.ungrouped_holds.entry(failed.job_type.clone()).or_insert(now);
+            *until = now.after(GROUP_HOLD).max(*until);
+        }
     }
 
     fn record_holders(&mut self, job: &Claimed, step: String, holders: Vec<Id>) {
@@ -420,6 +432,9 @@ impl Oracle {
             ensure!(old.status != Status::Running && claimed.lease.token > old.lease, "I3: {id} has two leases");
             ensure!(job.scheduled_at <= now, "I2: {id} started early");
             ensure!(!self.is_paused(&job.job_type, now), "{id} started during a pause");
+            // An expired hold may have been deleted before the clock was set back.
+            let is_held = job.group.is_none() && self.is_held(&job.job_type, now) && !self.was_clock_set_back;
+            ensure!(!is_held, "{id} started during a hold");
             ensure!(self.unfinished_parent(id).is_none(), "I20: {id} started before {:?}", self.unfinished_parent(id));
             let known = &self.known[id];
             ensure!(
@@ -442,7 +457,7 @@ impl Oracle {
         for name in claims.exhausted.iter().map(|exhausted| exhausted.job_type.as_str()) {
             let is_free =
                 !self.is_paused(name, now) && self.limits.get(name).is_none_or(|it| it.total == Quota::default());
-            if is_free {
+            if is_free && !self.is_held(name, now) {
                 let left = self.ready(name, now).next();
                 ensure!(left.is_none(), "I14: `{name}` is reported as exhausted, but has {left:?}");
             }
@@ -571,6 +586,11 @@ impl Oracle {
             let waits = matches!(job.status, Status::Pending | Status::Failed) && job.scheduled_at <= now;
             waits && job.job_type == job_type && job.group.is_none() && self.unfinished_parent(&job.id).is_none()
         })
+    }
+
+    /// Returns whether the jobs of a type that have no group are held.
+    fn is_held(&self, job_type: &str, now: Timestamp) -> bool {
+        self.ungrouped_holds.get(job_type).is_some_and(|until| *until > now)
     }
 
     fn is_paused(&self, job_type: &str, now: Timestamp) -> bool {

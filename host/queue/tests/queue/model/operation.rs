@@ -7,6 +7,7 @@ use jobq_queue::{Due, Next, NextTry, Outcome, Quota, Rate, Status, Timestamp};
 
 pub(super) const TYPES: [&str; 2] = ["work", "mail"];
 pub(super) const MINUTE: Duration = Duration::from_secs(60);
+pub(super) const GROUP_HOLD: Duration = Duration::from_secs(120);
 
 /// The start deadline of every job and type that has one.
 pub(super) const START_WITHIN: Duration = Duration::from_secs(330);

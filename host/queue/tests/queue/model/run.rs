@@ -17,7 +17,7 @@ use jobq_queue::{
 use super::backend::{self, Application};
 use super::daemons::Daemons;
 use super::invariants::{Fact, Oracle};
-use super::operation::{Bulk, Condition, MINUTE, Operation, Pick, Route, START_WITHIN, Spec, TYPES, Work};
+use super::operation::{Bulk, Condition, GROUP_HOLD, MINUTE, Operation, Pick, Route, START_WITHIN, Spec, TYPES, Work};
 use super::reads;
 use super::stop::{Checked, Stop, ensure};
 use crate::store::{job_type, line, receipt};
@@ -303,7 +303,7 @@ impl Run {
                 written == AttemptWrite::Done
             }
             Work::Fail { outcome, next, holds_group } => {
-                let end = Receipt { group_hold: holds_group.then_some(2 * MINUTE), ..end };
+                let end = Receipt { group_hold: holds_group.then_some(GROUP_HOLD), ..end };
                 store
                     .fail(WriteContext::local(), end, AttemptFailure { outcome, error: "no luck".into(), next })
                     .await?
