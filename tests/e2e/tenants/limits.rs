@@ -26,6 +26,18 @@ fn self_stands_for_each_tenants_own_prefix() {
 }
 
 #[test]
+fn a_type_that_no_daemon_has_loaded_is_shown_with_its_own_limits() {
+    let served = start("");
+    let acme = served.sign_up("acme");
+    acme.deploy("acme.a", &with(returning("1"), "settings", json!({ "memory": "32MiB" })));
+
+    let path = "/v1/plugins?type=acme.a";
+    let first = || acme.expect(200, "GET", path, &Value::Null)["plugins"].get(0).cloned();
+    assert_eq!(eventually("the daemon's report", first)["limits"]["memory_bytes"], 32 << 20);
+    assert_eq!(served.sign_up("zeta").expect(200, "GET", path, &Value::Null)["plugins"], json!([]));
+}
+
+#[test]
 fn a_deployment_that_omits_a_limit_gets_the_default_capped_by_its_ceiling() {
     let served = start("max_attempts = 25\nmax_result = '2B'");
     let acme = served.sign_up("acme");

@@ -12,6 +12,7 @@ use jobq_worker::JobTypeOptions;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::api::fleet::daemons::report_name;
 use crate::api::fleet::plugins::{PluginFacts, PluginObject};
 use crate::api::format::instant::{Instant, millis};
 use crate::server::app::App;
@@ -100,9 +101,10 @@ pub(crate) async fn plugins(
     let records = app.reads.versions().await?;
     let settings = app.settings();
     let mut visible = PluginObject::all(&facts);
-    visible.retain(|object| client.covers(&object.r#type));
+    visible.retain(|object| client.covers(named.unwrap_or(&object.r#type)));
     if let Some(name) = named {
-        visible.retain(|object| TypePattern::parse(&object.r#type).is_ok_and(|pattern| pattern.matches(name)));
+        let reported = report_name(&settings.resolve(name), &facts.daemons);
+        visible.retain(|object| TypePattern::parse(&object.r#type).is_ok_and(|pattern| pattern.matches(reported)));
     }
 
     let names = visible.iter().map(|object| named.unwrap_or(&object.r#type)).collect();
