@@ -274,6 +274,29 @@ fn limits_and_pauses_hold_for_workers_too() {
 }
 
 #[test]
+fn the_first_claim_of_a_new_type_obeys_its_limits() {
+    let served = Served::start(TestProject::new(""));
+    for _ in 0..3 {
+        assert_eq!(served.post("/v1/jobs?force=true", r#"{"type": "invoice"}"#).status, 201);
+    }
+    served.project.configure(&format!("{SETTINGS}max_running = 1\n"));
+    served.daemon.signal("HUP");
+
+    // This doesn't pause between requests, because the limits follow the settings within milliseconds.
+    let claim = || served.post("/v1/work/claim", r#"{"types": ["invoice"], "max": 3}"#);
+    let first = std::iter::repeat_with(claim).take(100_000).find(|response| response.status == 200).unwrap();
+    assert_eq!(first.json()["jobs"].as_array().unwrap().len(), 1);
+}
+
+#[test]
+fn limits_hold_for_workers_whichever_types_the_daemon_runs_itself() {
+    let served = Served::start(TestProject::new(&format!("[worker]\ntypes = ['acme.*']\n{SETTINGS}max_running = 1\n")));
+    served.add(&json!({}));
+    served.add(&json!({}));
+    assert_eq!(served.claim("0s", 2).len(), 1);
+}
+
+#[test]
 fn every_worker_that_waits_is_served() {
     const WORKERS: usize = 40;
     let served = Served::external("");

@@ -217,11 +217,8 @@ impl ExternalClaims {
     /// Claims the jobs that may run now, without waiting.
     async fn poll(&self, wanted: &Wanted, line: &Line) -> Result<Polled, StoreError> {
         let want = |job_type: &JobType| Want { job_type: job_type.clone(), slots: wanted.limit, ahead: 0 };
-        let options = self.options.borrow().clone();
-        let job_types = &options.job_types;
-        let in_service =
-            wanted.types.iter().filter(|job_type| !job_types.resolve(job_type.as_str()).options.is_out_of_service);
-        let wants: Vec<Want> = in_service.map(want).collect();
+        let options = self.options_with_stored_limits(wanted).await;
+        let wants: Vec<Want> = claimable_types(wanted, &options).map(want).collect();
         let asked_for = wants.len();
         let claim = Claim {
             turns: Turns::default(),
@@ -259,6 +256,27 @@ impl ExternalClaims {
         let pause = if has_more { REPOLL_DELAY } else { next.unwrap_or(RECHECK).min(RECHECK) };
         Ok(Polled::Empty { pause })
     }
+
+    /// Returns the pool's options, once the limits that they give the wanted types are in the queue.
+    async fn options_with_stored_limits(&self, wanted: &Wanted) -> Arc<WorkerOptions> {
+        let shared = &self.pool.shared;
+        let mut written = shared.written.subscribe();
+        loop {
+            let options = self.options.borrow().clone();
+            if claimable_types(wanted, &options).all(|job_type| shared.has_stored_limits(&options, job_type)) {
+                return options;
+            }
+            _ = written.changed().await;
+        }
+    }
+}
+
+/// Returns the wanted types that are external and in service. A reload can change that while a worker waits.
+fn claimable_types<'a>(wanted: &'a Wanted, options: &'a WorkerOptions) -> impl Iterator<Item = &'a JobType> {
+    wanted.types.iter().filter(|job_type| {
+        let type_options = options.job_types.resolve(job_type.as_str()).options;
+        type_options.is_external && !type_options.is_out_of_service
+    })
 }
 
 /// Claims jobs for a worker. Two kinds of claimed jobs aren't passed on to the worker: a job that has missed its start

@@ -10,6 +10,7 @@ use jobq_queue::{
     Daemon, JobType, Lifetime, PluginReport, PluginSource, Remedy, Schedule, ScheduleSpec, SettingsProblem, TypeLimits,
     TypePattern, TypeStates,
 };
+use jobq_sandbox::table_of;
 
 use crate::{HandlerSource, PluginFiles, WorkerOptions};
 
@@ -119,8 +120,9 @@ impl Member<'_> {
             } else if served_types(&self.own.report).any(|served| served == name) {
                 let message = format!(
                     "`{name}` keeps its limits ({}), although no running daemon defines them; to remove them, add an \
-                     empty [jobs.{name}] to the settings",
-                    state.limits
+                     empty {} to the settings",
+                    state.limits,
+                    table_of(name)
                 );
                 plan.warnings.insert(message.clone());
                 plan.problems.push(SettingsProblem { remedy: Remedy::Fix, job_type: Some(name.clone()), message });
@@ -193,8 +195,8 @@ pub(crate) fn defined_limits(
         let limits = resolved.options.queue_limits;
         let inherits_limits = resolved.ceiling().is_some() || !limits.is_unlimited();
         let is_defined = resolved.has_table() || (inherits_limits && resolved.handler(files) == HandlerSource::File);
-        let is_served = options.types.includes(job_type.as_str()) && !resolved.options.is_out_of_service;
-        if is_served && is_defined {
+        let is_served = resolved.options.is_external || options.types.includes(job_type.as_str());
+        if is_defined && is_served && !resolved.options.is_out_of_service {
             defined.insert(job_type.clone(), limits);
         }
     }

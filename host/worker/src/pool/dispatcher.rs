@@ -169,7 +169,7 @@ impl Dispatcher {
         let options = self.options.borrow_and_update().clone();
         let mut local = local_types(&self.pool, &options);
         let all = local.len();
-        local.retain(|job_type| has_stored_limits(&self.pool, &options, job_type));
+        local.retain(|job_type| self.pool.shared.has_stored_limits(&options, job_type));
         self.is_awaiting_limits = local.len() < all;
         let capacity = capacity(&self.pool, &options, &local);
         self.machine.take(Event::Capacity(capacity), Instant::now());
@@ -288,13 +288,6 @@ async fn sleep_until(instant: Option<Instant>) {
 fn local_types(pool: &PoolState, options: &WorkerOptions) -> Vec<JobType> {
     let served = pool.handlers.serving().into_iter().filter(|name| options.runs(name));
     served.filter_map(|name| JobType::parse(&name).ok()).collect()
-}
-
-/// Returns whether a claim of a local type would obey its limits. They reach the queue a moment after the settings or
-/// the type's file have changed.
-fn has_stored_limits(pool: &PoolState, options: &WorkerOptions, job_type: &JobType) -> bool {
-    let limits = options.job_types.resolve(job_type.as_str()).options.queue_limits;
-    limits.is_unlimited() || pool.shared.has_written(job_type, limits)
 }
 
 /// Computes what the pool may run: its `local` and its deployed types, unless it is paused or out of disk space.

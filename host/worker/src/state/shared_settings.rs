@@ -42,9 +42,12 @@ impl SharedSettings {
         _ = self.written.subscribe().wait_for(Option::is_some).await;
     }
 
-    /// Returns whether the pool has written these limits for `job_type`.
-    pub(crate) fn has_written(&self, job_type: &JobType, limits: TypeLimits) -> bool {
-        self.written.borrow().as_ref().is_some_and(|written| written.limits.get(job_type) == Some(&limits))
+    /// Returns whether a claim would obey the limits that `options` give `job_type`. They reach the queue a moment after
+    /// the settings or the type's file have changed.
+    pub(crate) fn has_stored_limits(&self, options: &WorkerOptions, job_type: &JobType) -> bool {
+        let limits = options.job_types.resolve(job_type.as_str()).options.queue_limits;
+        let written = self.written.borrow();
+        limits.is_unlimited() || written.as_ref().is_some_and(|written| written.limits.get(job_type) == Some(&limits))
     }
 
     /// Returns how long after its due time a job may start, for each type that has a limit.
