@@ -3,6 +3,7 @@
 
 use jobq_config::{Settings, suggest};
 use jobq_sandbox::plugins::{NotServed, PluginTypes, files_named_after};
+use jobq_sandbox::table_of;
 use jobq_worker::ServedTypes;
 
 /// The remedy for a type without a working plugin.
@@ -41,7 +42,9 @@ pub fn unserved<'a>(settings: &'a Settings, types: &PluginTypes) -> Vec<Unserved
         let help = match (&why, suggest::closest(name, types.names())) {
             // A configured type whose file is missing is reported separately.
             (NotServed::FileMissing { .. }, _) => continue,
-            (NotServed::ServesOthers { .. }, _) => format!("add `[jobs.{name}]`, or remove `{name}` from `{setting}`"),
+            (NotServed::ServesOthers { .. }, _) => {
+                format!("add `{}`, or remove `{name}` from `{setting}`", table_of(name))
+            }
             (_, Some(near)) => format!("did you mean `{near}`?"),
             (_, None) => HELP_WITH_PLUGIN.to_owned(),
         };
@@ -55,9 +58,9 @@ pub fn unserved<'a>(settings: &'a Settings, types: &PluginTypes) -> Vec<Unserved
 pub fn unused_plugins(settings: &Settings) -> Vec<(&str, String)> {
     let mut unused = Vec::new();
     for name in settings.worker.job_types.external() {
+        let table = table_of(name.as_str());
         for file in files_named_after(name.as_str()).filter(|file| settings.plugins.dir.join(file).is_file()) {
-            unused
-                .push((name.as_str(), format!("`{file}` serves nothing: [jobs.{name}] has `handler = \"external\"`")));
+            unused.push((name.as_str(), format!("`{file}` serves nothing: {table} has `handler = \"external\"`")));
         }
     }
     unused

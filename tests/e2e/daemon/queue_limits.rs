@@ -106,6 +106,16 @@ fn a_file_under_a_pattern_has_its_limits_from_its_first_job() {
 }
 
 #[test]
+fn the_remedy_for_a_leftover_limit_is_valid_toml() {
+    let project = TestProject::new("[jobs.'api.*']\nmax_running = 3\n");
+    project.plugin("api.echo", "echo");
+    bulk(&project, 1, r#"{"type": "api.echo"}"#);
+    assert_eq!(project.jobq(&["run", "--drain"]).code, 0);
+    project.configure("");
+    project.assert_exit(&["run", "--drain"], 0, r#"add an empty [jobs."api.echo"]"#);
+}
+
+#[test]
 fn a_drain_waits_for_the_limits_of_a_file_under_a_pattern() {
     let project = TestProject::new("[worker]\nconcurrency = 4\n[jobs.'api.*']\nmax_running = 1\n");
     project.plugin("api.sleep", "sleep");

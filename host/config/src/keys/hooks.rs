@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jobq_queue::JobType;
+use jobq_sandbox::table_of;
 use jobq_sandbox::{HttpGrant, OriginError};
 use jobq_worker::{HookEvent, HookOptions, JobTypes, ServedTypes};
 use serde_json::json;
@@ -85,7 +86,7 @@ fn read_one(
     if are_grants_known && !grants.iter().any(|grant| grant.includes(&needed)) {
         section.refuse("url", |setting| {
             let problem = setting.problem("is not granted", format!("`{job_type}` may not send requests there"));
-            problem.with_help(format!("add \"{needed}\" to `http` in [jobs.{job_type}]"))
+            problem.with_help(format!("add \"{needed}\" to `http` in {}", table_of(job_type.as_str())))
         });
         return None;
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use jobq_config::{Problem, Settings, suggest};
 use jobq_queue::{Remedy, SettingsProblem};
+use jobq_sandbox::table_of;
 
 use super::isolation::{self, LastGood, Sorted};
 use super::saved::Parsed;
@@ -108,9 +109,9 @@ fn why_not_automatically(new: &Settings, last_good: LastGood<'_>, is_empty: bool
         return Some("the file is empty".to_owned());
     }
     if let Some((name, typo)) = misspelt_type(new, last_good) {
-        return Some(format!(
-            "[jobs.{typo}] looks like a misspelling of [jobs.{name}], whose plugin would lose its settings"
-        ));
+        let typo = table_of(&typo);
+        let table = table_of(&name);
+        return Some(format!("{typo} looks like a misspelling of {table}, whose plugin would lose its settings"));
     }
     let weakenings = weakenings(current, new, last_good.known_tokens);
     match &weakenings[..] {

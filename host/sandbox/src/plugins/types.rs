@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use super::names::{FileName, Ignored, WASM, files_named_after, stem};
 use super::options::{PluginOptions, Source};
 use super::scan::{ignored, scan};
+use crate::table_of;
 
 /// Why a file whose name isn't a job type is ignored.
 const NOT_A_TYPE: &str = "a job type has 1 to 64 of the characters A-Z a-z 0-9 _ . -; rename the file, or set it as the \
@@ -46,11 +47,12 @@ pub(super) fn unused(options: &PluginOptions, files: &BTreeSet<FileName>) -> BTr
     for file in files.iter().filter(|file| !used.contains(file)) {
         let name = stem(file).unwrap_or_default();
         let is_configured = options.types.get(name).is_some_and(|of_type| of_type.file.is_some());
+        let table = table_of(name);
         let reason = match sources.get(name).map(|source| &source.file) {
-            Some(other) if is_configured => format!("`[jobs.{name}]` uses `{other}` instead"),
+            Some(other) if is_configured => format!("`{table}` uses `{other}` instead"),
             Some(other) => format!(
                 "`{other}` has the same name, and serves the type `{name}`; delete one of the two, or set `plugin` in \
-                 `[jobs.{name}]`"
+                 `{table}`"
             ),
             None => NOT_A_TYPE.to_owned(),
         };
@@ -92,7 +94,7 @@ impl NotServed {
         let reason = match self {
             Self::Unknown => String::new(),
             Self::ServesOthers { file, types } => {
-                let others: Vec<_> = types.iter().map(|other| format!("`[jobs.{other}]`")).collect();
+                let others: Vec<_> = types.iter().map(|other| format!("`{}`", table_of(other))).collect();
                 format!(": `{file}` is the plugin of {}", others.join(", "))
             }
             Self::FileMissing { path } => format!(": its plugin `{}` does not exist", path.display()),

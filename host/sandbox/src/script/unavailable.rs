@@ -3,6 +3,8 @@
 //! The engines only say what is missing, because they can't know who reads the error. The author of a deployment may be
 //! a customer, who can't leave the sandbox.
 
+use crate::table_of;
+
 /// What every such error of an engine says.
 const MARKER: &str = "not available in the sandbox";
 
@@ -11,10 +13,9 @@ pub(crate) fn offer_worker(error: &mut String, job_type: &str) {
     if !error.contains(MARKER) {
         return;
     }
-    // In TOML, a dot would start another table.
-    let table = if job_type.contains('.') { format!("\"{job_type}\"") } else { job_type.to_owned() };
+    let table = table_of(job_type);
     *error += &format!(
         "\nhint: to run this handler outside the sandbox, keep it in jobs/, and add `handler = \"external\"` to \
-         [jobs.{table}] in jobq.toml"
+         {table} in jobq.toml"
     );
 }

@@ -12,6 +12,7 @@ use jobq_daemon::preflight::{HELP_WITH_PLUGIN, Unserved, missing_directories, un
 use jobq_hosting::SecretKeys;
 use jobq_queue::{OpenMode, ScheduleSpec, Timestamp};
 use jobq_sandbox::plugins::{Cache, PluginTypes, Source, Version, load_file, pin_refusal};
+use jobq_sandbox::table_of;
 use jobq_sandbox::{Kind, Plugin};
 use jobq_worker::Plan;
 use serde::Serialize;
@@ -308,7 +309,8 @@ fn help_for(name: &str, types: &PluginTypes, settings: &Settings) -> String {
     match jobq_config::suggest::closest(name, unnamed) {
         Some(near) if settings.resolve(name).has_table() => {
             let file = types.file(near);
-            format!("did you mean `[jobs.{near}]`? Without it, {file} runs with the defaults and without these grants")
+            let table = table_of(near);
+            format!("did you mean `{table}`? Without it, {file} runs with the defaults and without these grants")
         }
         _ => HELP_WITH_PLUGIN.to_owned(),
     }
@@ -317,11 +319,12 @@ fn help_for(name: &str, types: &PluginTypes, settings: &Settings) -> String {
 /// Reports the plugin's imports for which the job type `name` has no grant. Such a plugin still runs, but its calls to
 /// those imports are denied.
 fn check_imports(name: &str, settings: &Settings, version: &Version, written: &Written, findings: &mut Findings) {
+    let table = table_of(name);
     for missing in needs::missing(&needs::needs(version.plugin(), name, settings)) {
         if missing.is_implicit {
-            findings.ungranted.push(format!("`{name}` imports {}, not granted under `[jobs.{name}]`", missing.text));
+            findings.ungranted.push(format!("`{name}` imports {}, not granted under `{table}`", missing.text));
         } else {
-            let note = format!("type `{name}` needs a grant under `[jobs.{name}]` to use {}", missing.text);
+            let note = format!("type `{name}` needs a grant under `{table}` to use {}", missing.text);
             findings.notes.push(written.note(&["jobs", name], &note));
         }
     }

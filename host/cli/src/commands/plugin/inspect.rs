@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use bytesize::ByteSize;
 use jobq_sandbox::plugins::{Version, is_compiled, read};
+use jobq_sandbox::table_of;
 use jobq_sandbox::{Form, Kind, Language, Metadata, Plugin};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
@@ -163,9 +164,10 @@ fn render_text(report: &Report) -> String {
     let missing: Vec<_> = needs::missing(&report.imports).into_iter().map(|missing| missing.text).collect();
     if !missing.is_empty() {
         let name = &report.r#type;
+        let table = table_of(name);
         text = format!(
             "{text}\n\nNot granted to `{name}`, which can still use its job variables and /tmp. To grant these imports, \
-             add the settings in parentheses to [jobs.{name}] in jobq.toml:\n  {}",
+             add the settings in parentheses to {table} in jobq.toml:\n  {}",
             missing.join("\n  ")
         );
     }

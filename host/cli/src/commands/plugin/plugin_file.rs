@@ -7,6 +7,7 @@ use anyhow::Context as _;
 use jobq_config::{Settings, suggest};
 use jobq_queue::JobType;
 use jobq_sandbox::plugins::{Cache, LoadFileError, PluginTypes, Version, load_file, stem};
+use jobq_sandbox::table_of;
 use jobq_sandbox::{EngineError, LoadOptions, Metering, Sandbox};
 use jobq_worker::JobTypeOptions;
 use tempfile::TempDir;
@@ -132,7 +133,7 @@ fn job_type(args: &FileArgs, settings: &Settings) -> Result<JobType, Failure> {
         if !settings.resolve(asked).has_table() && settings.file.is_some() {
             let near = suggest::closest(asked, settings.plugins.types.keys().map(String::as_str));
             let near = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-            print_stderr(format!("note: the defaults apply, because jobq.toml has no `[jobs.{asked}]`{near}"));
+            print_stderr(format!("note: the defaults apply, because jobq.toml has no `{}`{near}", table_of(asked)));
         }
         return Ok(job_type);
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use jobq_config::{Settings, suggest};
 use jobq_queue::{Daemon, JobType, Timestamp};
 use jobq_sandbox::plugins::{NotServed, PluginTypes};
+use jobq_sandbox::table_of;
 use jobq_worker::HandlerSource;
 
 use super::daemons::Service;
@@ -48,17 +49,18 @@ pub fn require_known<'d>(
         return Ok(());
     }
 
+    let table = table_of(name);
     if let Err(why @ NotServed::ServesOthers { .. }) = files.serving(name) {
         let failure = Failure::new(Code::NotFound, why.message(name));
-        return Err(failure.hint(format!("add `[jobs.{name}]` to the settings; {force}")));
+        return Err(failure.hint(format!("add `{table}` to the settings; {force}")));
     }
     let message = if handler == HandlerSource::Deployment {
         format!("unknown job type `{name}`: it is not deployed")
     } else {
         let dir = std::path::absolute(&settings.plugins.dir).unwrap_or_else(|_| settings.plugins.dir.clone());
         format!(
-            "unknown job type `{name}`: there is no `[jobs.{name}]` in the settings and no `{name}.js`, `.ts`, `.py` \
-             or `.wasm` in `{}`",
+            "unknown job type `{name}`: there is no `{table}` in the settings and no `{name}.js`, `.ts`, `.py` or \
+             `.wasm` in `{}`",
             dir.display()
         )
     };

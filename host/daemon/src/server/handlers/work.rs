@@ -12,6 +12,7 @@ use jobq_config::{Role, Settings, suggest};
 use jobq_queue::model::page_size::fitting;
 use jobq_queue::{Id, JobType, Store, StoreError};
 use jobq_sandbox::plugins::PluginTypes;
+use jobq_sandbox::table_of;
 use jobq_worker::authorization::Caller;
 use jobq_worker::{ExternalJob, LeaseEndReason, Report, Reported, Wanted};
 use schemars::JsonSchema;
@@ -237,17 +238,17 @@ fn external(name: &str, client: &Client, settings: &Settings) -> Result<JobType,
     if resolved.options.is_external {
         return Ok(job_type);
     }
+    let table = table_of(name);
     if resolved.handler(&PluginTypes::read(&settings.plugins)).is_declared() {
         let problem = Problem::bad_request(format!("jobs of type `{name}` are run by a plugin in the daemon"));
-        return Err(problem.hint(format!(
-            "to run them in external workers, set `handler = \"external\"` in [jobs.{name}] of jobq.toml"
-        )));
+        return Err(problem
+            .hint(format!("to run them in external workers, set `handler = \"external\"` in {table} of jobq.toml")));
     }
     let problem = Problem::bad_request(format!("unknown job type `{name}`"));
     let external = settings.worker.job_types.external().map(JobType::as_str).filter(|name| client.covers(name));
     Err(match suggest::closest(name, external) {
         Some(near) => problem.hint(format!("did you mean `{near}`?")),
-        None => problem.hint(format!("add [jobs.{name}] with `handler = \"external\"` to jobq.toml")),
+        None => problem.hint(format!("add {table} with `handler = \"external\"` to jobq.toml")),
     })
 }
 

@@ -180,7 +180,7 @@ pub(crate) fn place_of(job_type: &str, is_deployed: bool) -> String {
     }
 }
 
-/// Returns the header of a job type's table in jobq.toml, such as `[jobs.resize]`.
+/// Returns the header of the table of a job type or a pattern in jobq.toml, such as `[jobs.resize]`.
 pub fn table_of(job_type: &str) -> String {
-    if job_type.contains('.') { format!("[jobs.\"{job_type}\"]") } else { format!("[jobs.{job_type}]") }
+    if job_type.contains(['.', '*']) { format!("[jobs.\"{job_type}\"]") } else { format!("[jobs.{job_type}]") }
 }
