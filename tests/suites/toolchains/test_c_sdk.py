@@ -32,6 +32,10 @@ def test_cases(jobq, project):
     project.test({"JOBQ": jobq})
 
 
+def test_tries(jobq, project):
+    execute(jobq, "plugin", "run", project.plugin, "@tries.ndjson", "--skip-sleeps", cwd=project.dir)
+
+
 def test_interrupted_step_runs_again(attempt):
     attempt({"do": "report"}, "--crash-after", "ship")
     assert json.loads(attempt({"do": "report"}).stdout) == {"runs": 1, "value": "shipped"}

@@ -1,4 +1,4 @@
-// Calls the C SDK as the cases in cases.ndjson ask. The payload's member `do` names one of the functions below.
+// Calls the C SDK as the cases in the .ndjson files ask. The payload's member `do` names one of the functions below.
 
 #include "jobq/jobq.h"
 
@@ -83,11 +83,17 @@ static struct jobq_answer ship(void *data) {
     return jobq_step("ship", &options, send_parcel, data);
 }
 
-// Returns how often the step `ship` ran, and what the handler got from it.
+static struct jobq_answer refund(void *data) {
+    (void)data;
+    return jobq_done("true");
+}
+
+// Returns how often the step `ship` ran, and what the handler got from it. A failure leads to the step `refund`.
 static struct jobq_answer report(void) {
     struct jobq_answer shipped = ship(NULL);
     if (shipped.kind == JOBQ_DONE)
         return jobq_done("{\"runs\": %u, \"value\": \"%s\"}", runs, shipped.text);
+    jobq_step("refund", NULL, refund, NULL);
     return jobq_done("{\"runs\": %u, \"step\": \"%s\", \"text\": \"%s\", \"code\": %d, \"status\": %u}", runs, shipped.step,
                      shipped.text, shipped.code, shipped.status);
 }
