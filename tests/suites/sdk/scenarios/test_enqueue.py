@@ -101,7 +101,8 @@ class PythonEnqueue(Scenario):
 
     def test_inside_a_transaction_only_its_connection_can_enqueue(self) -> None:
         def enqueue(payload: str, use_connection: bool, end: str) -> Any:
-            arguments = {"database": str(self.daemon.directory / "jobq.db"), "use_connection": use_connection, "end": end}
+            database = str(self.daemon.directory / "jobq.db")
+            arguments = {"database": database, "use_connection": use_connection, "end": end}
             return self.adapter.start(
                 "transaction", url=self.proxy.url, timeout="10m", payload=json.dumps(payload), **arguments
             )()
