@@ -25,8 +25,8 @@ from jobq import (
 )
 
 from .daemon import WAIT_TIMEOUT, Daemon
-from .support.ports import reserve_port
 from .proxy import proxy
+from .support.ports import reserve_port
 
 TOKEN = "the-token-of-acme"
 SECRET = "hunter2-hunter2"
