@@ -125,4 +125,5 @@ async def copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> No
             await writer.drain()
 
 
-asyncio.run(main())
+with contextlib.ExitStack() as running:
+    asyncio.run(main(running))
