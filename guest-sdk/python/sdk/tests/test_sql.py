@@ -90,6 +90,30 @@ class SqliteTest(DaemonTest):
             with self.subTest(name):
                 self.assertEqual(asyncio.run(count_rows_beside(call)), ([type(None), NotFound], (50,)))
 
+    def test_a_cancelled_call_finishes_and_spares_the_statements_that_run_beside_it(self) -> None:
+        client = AsyncClient(self.daemon.url)
+        jobs = [NewJob("other", tags={"test": "cancelled"})] * 40
+
+        async def count_rows_beside_a_cancelled_call() -> Any:
+            db = await self.connect_async()
+            try:
+                await db.execute("CREATE TEMPORARY TABLE beside (number integer)")
+                call = asyncio.create_task(client.enqueue_many(jobs, connection=db))
+                # The two take turns on the connection, so the call is in the middle of its inserts after this.
+                for number in range(10):
+                    await db.execute(f"INSERT INTO beside VALUES ({number})")
+                self.assertTrue(call.cancel())
+                with self.assertRaises(asyncio.CancelledError):
+                    await call
+                await db.commit()
+                cursor = await db.execute("SELECT count(*) FROM beside")
+                return await cursor.fetchone()
+            finally:
+                await db.close()
+
+        self.assertEqual(asyncio.run(count_rows_beside_a_cancelled_call()), (10,))
+        self.assertEqual(len(self.tagged("test=cancelled")), 40)
+
     @with_each_library
     def test_a_job_exists_only_if_its_transaction_commits(self, db: Library, name: str) -> None:
         tags = {"test": name}

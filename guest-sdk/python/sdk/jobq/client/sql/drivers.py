@@ -35,20 +35,38 @@ def run(connection: Any, table: Table, write: Callable[[Statements], Script[T]])
 
 
 async def run_async(connection: Any, table: Table, write: Callable[[Statements], Script[T]]) -> T:
+    """A cancellation takes effect after the last statement. Rolling back would undo other tasks' statements too."""
     async with _locks.setdefault(id(connection), asyncio.Lock()):
         dialect, execute = await _async_driver(connection)
         script = write(Statements(dialect, table))
+        return await _outlasting_cancellation(asyncio.create_task(_run_script(script, execute)))
+
+
+async def _run_script(script: Script[T], execute: Callable[[str, dict[str, Any]], Awaitable[Rows]]) -> T:
+    try:
+        statement = next(script)
+        while True:
+            try:
+                rows = await execute(*statement)
+            except BaseException as error:
+                statement = script.throw(error)
+            else:
+                statement = script.send(rows)
+    except StopIteration as end:
+        return cast(T, end.value)
+
+
+async def _outlasting_cancellation(task: asyncio.Task[T]) -> T:
+    """Returns the result of `task`. If the caller is cancelled, raises that once the task has ended."""
+    cancellation = None
+    while not task.done():
         try:
-            statement = next(script)
-            while True:
-                try:
-                    rows = await execute(*statement)
-                except BaseException as error:
-                    statement = script.throw(error)
-                else:
-                    statement = script.send(rows)
-        except StopIteration as end:
-            return cast(T, end.value)
+            await asyncio.wait([task])
+        except asyncio.CancelledError as error:
+            cancellation = error
+    if cancellation is None or task.cancelled():
+        return task.result()
+    raise cancellation from task.exception()
 
 
 def _driver(connection: Any) -> tuple[Dialect, Callable[[str, dict[str, Any]], Rows]]:
