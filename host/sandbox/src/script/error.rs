@@ -16,7 +16,7 @@ pub enum ScriptError {
     Invalid(String),
     /// Loading the script reached its time limit.
     #[error(
-        "loading it takes more than {}; move slow work from its top-level code into `handle`{frames}",
+        "loading it takes more than {} of CPU time; move slow work from its top-level code into `handle`{frames}",
         jobq_duration::format(*.limit)
     )]
     TooSlow {

@@ -16,7 +16,7 @@ pub(crate) static LANGUAGES: [Language; 2] = [
         engine: || Some(&JAVASCRIPT_ENGINE),
         // Many libraries choose between their development and production builds while they are imported.
         is_visible: |variable| variable == "NODE_ENV",
-        load_timeout: Duration::from_secs(15),
+        load_cpu_time: Duration::from_secs(15),
         needs_extensions: false,
         unreported_frame: "<native code>",
         samples_waits: false,
@@ -28,7 +28,7 @@ pub(crate) static LANGUAGES: [Language; 2] = [
         // Libraries read variables of their own while they are imported, and importing them in each attempt is slow.
         is_visible: |_| true,
         // Importing two large SDKs takes ten seconds on an idle machine, and a load may do that more than once.
-        load_timeout: Duration::from_secs(120),
+        load_cpu_time: Duration::from_secs(120),
         needs_extensions: true,
         unreported_frame: "<Python code>",
         samples_waits: true,
@@ -48,8 +48,8 @@ pub struct Language {
     engine: fn() -> Option<&'static EngineSource>,
     /// Whether top-level code may read the value of this variable of `env` while the script is loaded.
     pub(crate) is_visible: fn(&str) -> bool,
-    /// The time limit for all steps of a load together.
-    pub(crate) load_timeout: Duration,
+    /// The CPU time that all steps of a load may take together.
+    pub(crate) load_cpu_time: Duration,
     /// Whether the engine needs [`SandboxOptions::wasm_extensions`](crate::SandboxOptions::wasm_extensions).
     pub(crate) needs_extensions: bool,
     /// What is computing when the engine hasn't reported any frames with `trace.report`.

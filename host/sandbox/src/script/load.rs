@@ -63,13 +63,13 @@ impl Sandbox {
 
         let memory = self.options().max_memory.min(file.max_memory);
         let max_table_elements = self.options().max_table_elements;
-        let limits = Limits { timeout: language.load_timeout, memory, max_table_elements, ..Limits::default() };
+        let limits = Limits { timeout: language.load_cpu_time, memory, max_table_elements, ..Limits::default() };
         let load = Load {
             engine,
             name: file.name,
             source: Source::new(file.source),
             variables: file.variables.clone().visible_to(language),
-            limits: LoadLimits { limits, started: Instant::now(), is_stopped },
+            limits: LoadLimits::start(limits, is_stopped),
             max_snapshot: BASE_SNAPSHOT + SNAPSHOT_PER_BYTE * file.source.len(),
         };
         let image = block_on(load.image())?;

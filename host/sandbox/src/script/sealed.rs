@@ -2,8 +2,9 @@
 //! traps, except for `source` and `trace`.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 
+use rustix::time::{ClockId, clock_gettime};
 use thiserror::Error;
 use wasmtime::component::types::ComponentItem;
 use wasmtime::component::{Component, HasSelf, Instance, InstancePre, Linker, ResourceType};
@@ -24,25 +25,37 @@ use crate::limits::memory::Memory;
 pub(crate) type IsStopped = Arc<dyn Fn() -> bool + Send + Sync>;
 
 /// The limits that all instances of one load share.
+///
+/// The time limit applies to the CPU time of the thread that runs the load, so a busy machine can't make a script fail.
 #[derive(Clone)]
 pub(super) struct LoadLimits {
-    /// The limits on memory and tables, and the time for the whole load.
-    pub(super) limits: Limits,
-    pub(super) started: Instant,
-    pub(super) is_stopped: IsStopped,
+    /// The limits on memory and tables, and the CPU time for the whole load.
+    limits: Limits,
+    /// The thread's CPU time when the load began.
+    started: Duration,
+    is_stopped: IsStopped,
 }
 
 impl LoadLimits {
+    /// Begins a load on this thread.
+    pub(super) fn start(limits: Limits, is_stopped: IsStopped) -> Self {
+        Self { limits, started: thread_cpu_time(), is_stopped }
+    }
+
     fn check(&self, frames: &str) -> Result<(), ScriptError> {
         if (self.is_stopped)() {
             return Err(ScriptError::Stopped);
         }
         let limit = self.limits.timeout;
-        if self.started.elapsed() > limit {
+        if thread_cpu_time().saturating_sub(self.started) > limit {
             return Err(ScriptError::TooSlow { limit, frames: script_lines(frames) });
         }
         Ok(())
     }
+}
+
+fn thread_cpu_time() -> Duration {
+    Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
 }
 
 /// The host's side of a sealed instance.
@@ -180,5 +193,20 @@ impl<'a> Sealed<'a> {
     pub(super) async fn read<T>(&mut self, inspect: impl FnOnce(&[u8]) -> T) -> Result<T, ScriptError> {
         let result = self.exports.read(&mut self.store, self.instance).await.map(inspect);
         self.store.data().explain(result)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_time_in_which_a_load_runs_counts_against_its_limit() {
+        let timeout = Duration::from_millis(50);
+        let load = LoadLimits::start(Limits { timeout, ..Limits::default() }, Arc::new(|| false));
+        std::thread::sleep(timeout * 2);
+        assert!(load.check("").is_ok());
+        let error = std::iter::repeat_with(|| load.check("")).find_map(Result::err);
+        assert!(matches!(error, Some(ScriptError::TooSlow { .. })));
     }
 }
