@@ -32,6 +32,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         lease,
         rules: Default::default(),
         worker: WorkerName::new("manual"),
+        changes: 0,
     };
     for job in store.claim(claim).await?.jobs {
         let receipt = Receipt::of(&job, Duration::from_millis(3));

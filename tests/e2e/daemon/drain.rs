@@ -3,6 +3,7 @@
 use std::process::Stdio;
 
 use jobq_harness::eventually;
+use serde_json::json;
 
 use crate::project::TestProject;
 
@@ -52,6 +53,18 @@ fn due_jobs_run_at_the_pace_of_their_rate_and_paused_ones_are_left() {
     let log = drain(&project);
     assert!(log.contains("drained; left: 1 due but unable to start"), "{log}");
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'completed'"), 12);
+}
+
+#[test]
+fn many_groups_on_hold_are_left() {
+    let project = TestProject::new("[defaults]\nhold_group_on_retry_after = true\n");
+    project.plugin("answers", "answers");
+    let job = |group| json!({ "type": "answers", "group": format!("{group}"), "payload": { "do": "retry-after", "message": "m", "ms": 3_600_000 } });
+    let jobs: Vec<String> = (0..600).map(|number| job(number % 300).to_string()).collect();
+    std::fs::write(project.path("jobs.ndjson"), jobs.join("\n")).unwrap();
+    assert_eq!(project.jobq(&["enqueue", "--bulk", "jobs.ndjson"]).code, 0);
+    drain(&project);
+    assert_eq!(project.count("SELECT count(*) FROM jobs__holds"), 300);
 }
 
 #[test]

@@ -125,6 +125,7 @@ mod tests {
             lease: Duration::from_secs(60),
             rules: Default::default(),
             worker: WorkerName::new("test"),
+            changes: 0,
         };
         let jobs = store.claim(claim).await.unwrap().jobs;
         for job in &jobs[..2] {

@@ -103,7 +103,8 @@ impl Guests {
             GuestOutcome::TimedOut(message) | GuestOutcome::OutOfFuel(message) | GuestOutcome::OutOfMemory(message) => {
                 message
             }
-            GuestOutcome::HostShortage(message) => message,
+            GuestOutcome::HostShortage(message) | GuestOutcome::Diverged(message) => message,
+            GuestOutcome::Continued(_) => "it needs more than one attempt".to_owned(),
             GuestOutcome::Stopped => "it was stopped".to_owned(),
         };
         Err(BenchError::FailingHandler { job_type: workload.job_type.to_string(), reason }.into())
@@ -162,6 +163,7 @@ fn call(workload: &Workload) -> Call {
         payload: workload.payload.as_str().to_owned(),
         attempt: 1,
         max_attempts: 1,
+        has_started: false,
         enqueued_at: SystemTime::now(),
         scheduled_at: SystemTime::now(),
         trace_parent: None,

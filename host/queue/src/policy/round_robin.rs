@@ -1,7 +1,8 @@
 //! Fairness between groups: within a priority, the groups of a type are served round-robin.
 //!
 //! A group with a large backlog delays another by only one turn, and a group at its limit delays none. Each claim
-//! visits a bounded number of groups that can't start a job, and the next claim resumes after them.
+//! visits a bounded number of groups that can't start a job, and the next claim resumes after them. A search that has
+//! visited every group is conclusive until the first of them opens or the queue changes, so the worker can sleep.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -9,9 +10,9 @@ use std::time::Duration;
 use super::limits::{Gate, Usage};
 use crate::{JobRef, Quota, Timestamp};
 
-/// A claim gives up after visiting this many groups that can't start a job. This keeps the search to a fraction of a
+/// A claim gives up after visiting this many groups that can't start a job. This keeps the search to about a
 /// millisecond, however many groups are throttled (invariant I8 in tests/INVARIANTS.md).
-const MAX_VISITED: usize = 64;
+const MAX_VISITED: usize = 256;
 
 /// How long a worker waits before its next claim, if the last one visited [`MAX_VISITED`] groups without finding a job.
 /// The next claim continues the search where that one stopped.
@@ -61,6 +62,8 @@ pub struct Cursor {
     last: Option<JobRef>,
     /// Where the previous claim gave up its search, if it did.
     gave_up_at: Option<SearchPosition>,
+    /// What the last search that took several claims has found, if it was conclusive.
+    conclusion: Option<Findings>,
 }
 
 /// The fields of [`RoundRobin`] that a later claim needs in order to continue its search.
@@ -69,12 +72,33 @@ struct SearchPosition {
     priority: i64,
     round: Round,
     at: Option<JobRef>,
+    findings: Findings,
+}
+
+/// What a search has learned about the groups that can't start a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Findings {
+    /// The [`Claim::changes`](crate::Claim::changes) when the search began. `None` if it has found a job since.
+    changes: Option<u64>,
+    /// The earliest time at which one of the groups may start a job: when its job is due, its rate limit allows
+    /// another start, or its hold ends.
+    opens: Option<Timestamp>,
+    /// Whether any of the groups is waiting for its rate limit.
+    is_rate_limited: bool,
+}
+
+impl Findings {
+    /// Returns whether the groups still can't start a job.
+    fn are_current(&self, changes: Option<u64>, now: Timestamp) -> bool {
+        changes.is_some() && self.changes == changes && self.opens.is_none_or(|opens| opens > now)
+    }
 }
 
 /// The round-robin over the groups of one type during one claim.
 #[derive(Clone, Debug)]
 pub struct RoundRobin {
     quota: Quota,
+    changes: Option<u64>,
     now: Timestamp,
     /// Identifies the group that was served last, by one of its jobs. If `None`, the first group is next.
     last: Option<JobRef>,
@@ -93,11 +117,10 @@ pub struct RoundRobin {
     /// The jobs that the search has skipped because they aren't due yet. The claim may defer them, so that later
     /// searches don't read them again.
     pub(crate) not_due: Vec<Head>,
-    /// The earliest time at which one of the skipped groups may start a job again. This covers the groups that have
-    /// reached their rate limit, and those that are on hold because a handler asked to retry later.
-    opens: Option<Timestamp>,
-    /// Whether any visited group is waiting for its rate limit.
-    is_rate_limited: bool,
+    findings: Findings,
+    /// What an earlier search has concluded, if that is still current. This search then only guards against a change
+    /// that nobody has noticed, and asks for no further claim.
+    conclusion: Option<Findings>,
     is_exhausted: bool,
     /// Whether this claim continues the search from where an earlier claim gave up. If so, this claim hasn't seen the
     /// groups before that position.
@@ -125,28 +148,36 @@ struct Member {
 }
 
 impl RoundRobin {
-    /// Continues where the previous claim ended. `quota` has the limits of each group. There is no
-    /// [first](Self::first) job until [`Self::advance`] has found one.
-    pub fn new(quota: Quota, cursor: Cursor, now: Timestamp) -> Self {
+    /// Continues where the previous claim ended. There is no [first](Self::first) job until [`Self::advance`] has found
+    /// one.
+    ///
+    /// `quota` has the limits of each group. `changes` is [`Claim::changes`](crate::Claim::changes), or `None` if this
+    /// claim may itself have made a job claimable.
+    pub fn new(quota: Quota, cursor: Cursor, changes: Option<u64>, now: Timestamp) -> Self {
+        let conclusion = cursor.conclusion.filter(|found| found.are_current(changes, now));
+        // Once a conclusion has lapsed, any group may be open, so the search starts again from the highest priority.
+        let resumed = if conclusion == cursor.conclusion { cursor.gave_up_at } else { None };
         // Without a search to resume, start as if the round of an impossibly high priority had just ended. The first
         // lookup then asks for the next lower priority, which is the highest that any job has.
-        let start = SearchPosition { priority: i64::MAX, round: Round::Known, at: None };
-        let SearchPosition { priority, round, at } = cursor.gave_up_at.unwrap_or(start);
+        let findings = Findings { changes, opens: None, is_rate_limited: false };
+        let start = SearchPosition { priority: i64::MAX, round: Round::Known, at: None, findings };
+        let SearchPosition { priority, round, at, findings } = resumed.unwrap_or(start);
         Self {
             quota,
+            changes,
             now,
             last: cursor.last,
             priority,
             round,
             at,
-            is_resumed: cursor.gave_up_at.is_some(),
+            is_resumed: resumed.is_some(),
             members: VecDeque::new(),
             visited: 0,
             has_taken: false,
             first: None,
             not_due: Vec::new(),
-            opens: None,
-            is_rate_limited: false,
+            findings,
+            conclusion,
             is_exhausted: false,
         }
     }
@@ -239,31 +270,50 @@ impl RoundRobin {
         self.rotate();
     }
 
+    /// Returns how many groups are worth reading at once for [`Lookup::NextGroup`]. The number grows with the groups
+    /// that couldn't start a job, so that a long search takes few queries, and a short one reads little in vain.
+    pub(crate) fn read_ahead(&self) -> usize {
+        let left = MAX_VISITED.saturating_sub(self.visited);
+        let is_long = (self.is_resumed && !self.has_taken) || self.conclusion.is_some();
+        if is_long { left } else { self.visited.clamp(1, left.max(1)) }
+    }
+
     /// Returns whether another job may start now.
     pub fn gate(&self) -> Gate {
-        let next = self.not_due.iter().map(|head| head.scheduled_at).chain(self.opens);
-        if self.is_exhausted && !self.is_resumed {
-            Gate::Closed(next.min())
+        if let Some(conclusion) = self.conclusion() {
+            Gate::Closed(conclusion.opens)
         } else if (self.is_exhausted || self.has_given_up()) && !self.has_taken {
-            Gate::Closed(next.chain([self.now.after(RESUME_DELAY)]).min())
+            let resume_at = self.now.after(RESUME_DELAY);
+            Gate::Closed(Some(self.findings.opens.map_or(resume_at, |opens| opens.min(resume_at))))
         } else {
             Gate::Open
         }
     }
 
-    /// Returns whether due jobs are only waiting for time to pass, because of a rate limit or because the claim visited
-    /// too many groups.
-    pub const fn is_throttled(&self) -> bool {
-        self.is_rate_limited || self.has_given_up() || self.is_resumed
+    /// Returns whether due jobs may only be waiting for time to pass, because of a rate limit or because the search
+    /// hasn't visited every group yet.
+    pub fn is_throttled(&self) -> bool {
+        self.conclusion().is_none_or(|conclusion| conclusion.is_rate_limited)
     }
 
     /// Returns the cursor for the type's next claim.
     pub fn end(&self) -> Cursor {
-        if !self.has_given_up() {
-            return Cursor { last: self.last, gave_up_at: None };
+        let position =
+            SearchPosition { priority: self.priority, round: self.round, at: self.at, findings: self.findings };
+        let gave_up_at = if self.has_given_up() { Some(position) } else { None };
+        // A search that fits in one claim is simply repeated.
+        let is_long = self.is_resumed || self.has_given_up();
+        let conclusion = if is_long { self.conclusion() } else { None };
+        Cursor { last: self.last, gave_up_at, conclusion }
+    }
+
+    /// Returns what is known about all groups, if none of them can start a job.
+    fn conclusion(&self) -> Option<Findings> {
+        if self.is_exhausted && (!self.is_resumed || self.findings.are_current(self.changes, self.now)) {
+            Some(self.findings)
+        } else {
+            self.conclusion
         }
-        let position = SearchPosition { priority: self.priority, round: self.round, at: self.at };
-        Cursor { last: self.last, gave_up_at: Some(position) }
     }
 
     /// Returns whether the search stopped at [`MAX_VISITED`] without finding a job.
@@ -285,6 +335,7 @@ impl RoundRobin {
     fn visit(&mut self, member: Member) {
         if member.head.scheduled_at > self.now {
             self.not_due.push(member.head);
+            self.note_opening(member.head.scheduled_at);
             return;
         }
         if let Some(hold_end) = member.usage.hold(self.now) {
@@ -292,9 +343,13 @@ impl RoundRobin {
             return;
         }
         match self.quota.gate(member.usage, self.now) {
-            Gate::Open => self.first = Some(member),
+            Gate::Open => {
+                self.first = Some(member);
+                self.findings.changes = None;
+                self.conclusion = None;
+            }
             Gate::Closed(Some(until)) => {
-                self.is_rate_limited = true;
+                self.findings.is_rate_limited = true;
                 self.note_opening(until);
             }
             // The group is at its concurrency limit, and nobody knows when one of its running jobs will end.
@@ -304,8 +359,8 @@ impl RoundRobin {
 
     /// Notes that a group may start a job at `time`. Only the earliest such time is kept.
     fn note_opening(&mut self, time: Timestamp) {
-        if self.opens.is_none_or(|earliest| time < earliest) {
-            self.opens = Some(time);
+        if self.findings.opens.is_none_or(|earliest| time < earliest) {
+            self.findings.opens = Some(time);
         }
     }
 }

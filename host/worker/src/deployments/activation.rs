@@ -170,7 +170,15 @@ impl Activation {
     async fn release_children(&self, options: &WorkerOptions) -> Result<(), StoreError> {
         let worker = self.pool.worker.clone();
         let turns = Turns::default();
-        let claim = Claim { wants: Vec::new(), slots: 0, turns, lease: options.lease, rules: Arc::default(), worker };
+        let claim = Claim {
+            wants: Vec::new(),
+            slots: 0,
+            turns,
+            lease: options.lease,
+            rules: Arc::default(),
+            worker,
+            changes: 0,
+        };
         self.pool.store.claim(claim).await.map(drop)
     }
 

@@ -117,7 +117,7 @@ pub(crate) async fn lifetimes_written(pool: &PoolState) {
 ///
 /// If `refresh_at` is `None`, this sleeps for [`INTERVAL`]. Otherwise, it waits for the next write to the queue and
 /// then sleeps for `INTERVAL`, but returns at `refresh_at` at the latest.
-async fn next_check(written: &mut watch::Receiver<()>, refresh_at: Option<Instant>) {
+async fn next_check(written: &mut watch::Receiver<u64>, refresh_at: Option<Instant>) {
     let Some(refresh_at) = refresh_at else { return sleep(INTERVAL).await };
     let after_a_write = async {
         _ = written.changed().await;

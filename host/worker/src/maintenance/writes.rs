@@ -6,7 +6,7 @@ use tokio::time::{Instant, sleep_until};
 use crate::state::PoolState;
 
 /// The writes to the queue, by any process, that a task hasn't seen yet.
-pub(crate) struct Writes(watch::Receiver<()>);
+pub(crate) struct Writes(watch::Receiver<u64>);
 
 impl Writes {
     pub(crate) fn of(pool: &PoolState) -> Self {

@@ -20,7 +20,7 @@ pub(crate) struct Wakeups {
     inbox: mpsc::UnboundedSender<DispatcherMessage>,
     dispatcher: Notify,
     heartbeat: Notify,
-    writes: watch::Sender<()>,
+    writes: watch::Sender<u64>,
 }
 
 impl Wakeups {
@@ -64,12 +64,17 @@ impl Wakeups {
     /// Tells every task that this process or another has written to the queue.
     pub(crate) fn queue_written(&self) {
         self.wake_heartbeat();
-        self.writes.send_replace(());
+        self.writes.send_modify(|count| *count += 1);
         self.wake_dispatcher();
     }
 
+    /// Returns how often [`queue_written`](Self::queue_written) has been called.
+    pub(crate) fn writes(&self) -> u64 {
+        *self.writes.borrow()
+    }
+
     /// Returns a receiver that is notified by each [`queue_written`](Self::queue_written).
-    pub(crate) fn watch_writes(&self) -> watch::Receiver<()> {
+    pub(crate) fn watch_writes(&self) -> watch::Receiver<u64> {
         self.writes.subscribe()
     }
 }

@@ -3,7 +3,7 @@
 //! Statements identify a group by one of its jobs. The name never leaves the database, because it might not be valid
 //! UTF-8.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use super::backend::Survey;
@@ -12,7 +12,7 @@ use crate::ops::indexes::from_index;
 use crate::ops::set_aside::not_set_aside;
 use crate::policy::limits::Usage;
 use crate::policy::retry::MAX_DELAY;
-use crate::policy::round_robin::{Cursor, Head, Lookup, RoundRobin};
+use crate::policy::round_robin::{Head, Lookup, RoundRobin};
 use crate::sql::{Params, Result, Row, Sql, Tx, sql};
 use crate::{JobRef, JobType, Quota, Timestamp};
 
@@ -24,35 +24,59 @@ const NEXT_PRIORITY: Sql = sql!(
     "AND type = $1 AND priority < $2 ORDER BY priority DESC LIMIT 1"
 );
 
-/// Finds the next group in the round-robin, and returns its earliest job with the type `$4` and the priority `$5`.
-/// Groups are ordered by name. The search begins after the group of the job `$6`, or at the start if `$6` is NULL.
+/// The columns that show whether the group of `job` may start a job.
 ///
-/// The row also shows whether the group may start a job. `running` counts its running jobs, `arrival` is the state of
-/// its rate limit (see `rates`), and `held_until` is a time before which none of its jobs may start. These three are
-/// read only if `$1`, `$2` and `$3` respectively are true, so that a limit that isn't set costs nothing.
-macro_rules! next_group {
+/// `running` counts its running jobs, `arrival` is the state of its rate limit (see `rates`), and `held_until` is a
+/// time before which none of its jobs may start. These three are read only if `$1`, `$2` and `$3` respectively are
+/// true, so that a limit that isn't set costs nothing.
+macro_rules! usage_columns {
     () => {
+        r#"
+        CASE WHEN $1 THEN (
+            SELECT count(*) FROM "jobs" {sqlite: INDEXED BY "jobs__group_running"}
+            WHERE status = 'running' {postgres: AND lease >= 0} AND group_key IS NOT NULL
+              AND type = job.type AND group_key = job.group_key) ELSE 0 END AS running,
+        CASE WHEN $2 THEN (SELECT arrival FROM "jobs__rates" WHERE type = job.type AND group_key = job.group_key) END AS arrival,
+        CASE WHEN $3 THEN (SELECT held_until FROM "jobs__holds" WHERE type = job.type AND group_key = job.group_key) END
+            AS held_until"#
+    };
+}
+
+/// `FROM … LIMIT 1` for the earliest job of the next group in the round-robin, with the type `$4` and the priority `$5`.
+/// Groups are ordered by name. The search begins after the group of the job `$after`, or at the start if that is NULL.
+macro_rules! from_next_group {
+    ($after:literal) => {
         concat!(
-            r#"
-            SELECT priority, scheduled_at, seq,
-                CASE WHEN $1 THEN (
-                    SELECT count(*) FROM "jobs" {sqlite: INDEXED BY "jobs__group_running"}
-                    WHERE status = 'running' {postgres: AND lease >= 0} AND group_key IS NOT NULL
-                      AND type = job.type AND group_key = job.group_key) ELSE 0 END AS running,
-                CASE WHEN $2 THEN (SELECT arrival FROM "jobs__rates" WHERE type = job.type AND group_key = job.group_key) END AS arrival,
-                CASE WHEN $3 THEN (SELECT held_until FROM "jobs__holds" WHERE type = job.type AND group_key = job.group_key) END
-                    AS held_until"#,
             from_index!(grouped),
             not_set_aside!(),
-            r#"AND type = $4 AND priority = $5 AND group_key > coalesce((SELECT group_key FROM "jobs" WHERE seq = $6), '')
-               ORDER BY group_key, scheduled_at, seq LIMIT 1"#
+            r#"AND type = $4 AND priority = $5 AND group_key > coalesce((SELECT group_key FROM "jobs" WHERE seq = "#,
+            $after,
+            "), '') ORDER BY group_key, scheduled_at, seq LIMIT 1"
         )
+    };
+}
+
+/// Finds the group after that of the job `$6`, and returns its earliest job and its usage.
+macro_rules! next_group {
+    () => {
+        concat!("SELECT priority, scheduled_at, seq,", usage_columns!(), from_next_group!("$6"))
     };
 }
 
 const NEXT_GROUP: Sql = sql!(next_group!());
 
 const NEXT_UNLOCKED_GROUP: Sql = sql!("{postgres:", next_group!(), " FOR NO KEY UPDATE SKIP LOCKED}");
+
+/// Like [`NEXT_GROUP`], for the next `$7` groups. The rows are in no particular order, and `number` counts them from 1.
+const NEXT_GROUPS: Sql = sql!(
+    "WITH RECURSIVE heads (found, number) AS (SELECT $6::bigint, CAST(0 AS bigint) UNION ALL SELECT (SELECT seq",
+    from_next_group!("found"),
+    "), number + 1 FROM heads WHERE number < $7 AND (found IS NOT NULL OR number = 0))
+     SELECT number, priority, scheduled_at, seq,",
+    usage_columns!(),
+    r#" FROM heads CROSS JOIN {sqlite: "jobs"} {postgres: LATERAL (SELECT * FROM "jobs" WHERE seq = found LIMIT 1)} AS job
+        WHERE seq = found AND number > 0"#
+);
 
 /// Lists the earliest `$4` jobs with the type `$1` and the priority `$2` that are in the same group as the job `$3`.
 macro_rules! first_of_group {
@@ -72,21 +96,7 @@ const FIRST_OF_GROUP: Sql = sql!(first_of_group!());
 const FIRST_UNLOCKED_OF_GROUP: Sql = sql!("{postgres:", first_of_group!(), " FOR NO KEY UPDATE SKIP LOCKED}");
 
 /// Reads how much of its limits the group of the job `$4` uses. Returns no row if the job has no group.
-///
-/// `running` counts the group's running jobs, `arrival` is the state of its rate limit (see `rates`), and `held_until`
-/// is a time before which none of its jobs may start. These are read only if `$1`, `$2` and `$3` respectively are true.
-const USAGE: Sql = sql!(
-    r#"
-    SELECT
-        CASE WHEN $1 THEN (
-            SELECT count(*) FROM "jobs" {sqlite: INDEXED BY "jobs__group_running"}
-            WHERE status = 'running' {postgres: AND lease >= 0} AND group_key IS NOT NULL
-              AND type = job.type AND group_key = job.group_key) ELSE 0 END AS running,
-        CASE WHEN $2 THEN (SELECT arrival FROM "jobs__rates" WHERE type = job.type AND group_key = job.group_key) END AS arrival,
-        CASE WHEN $3 THEN (SELECT held_until FROM "jobs__holds" WHERE type = job.type AND group_key = job.group_key) END
-            AS held_until
-    FROM "jobs" AS job WHERE seq = $4 AND group_key IS NOT NULL"#
-);
+const USAGE: Sql = sql!("SELECT", usage_columns!(), r#" FROM "jobs" AS job WHERE seq = $4 AND group_key IS NOT NULL"#);
 
 /// Keeps all jobs with the same type and group as the job `$1` from starting before `$2`. If the group is already held
 /// for longer, that time stays. A type's jobs without a group are held together, under an empty `group_key`.
@@ -110,6 +120,9 @@ const PRUNE_HOLDS: Sql = sql!(
         WHERE held_until <= $now ORDER BY held_until LIMIT 16 {postgres: FOR UPDATE SKIP LOCKED})"#
 );
 
+/// The answers to [`Lookup::NextGroup`] that have been read, by its `priority` and `after`.
+type NextGroups = HashMap<(i64, Option<JobRef>), Option<(Head, Usage)>>;
+
 /// Takes one type's jobs from each of its groups in turn, during one claim.
 pub(super) struct GroupScan {
     job_type: JobType,
@@ -123,8 +136,8 @@ pub(super) struct GroupScan {
 }
 
 impl GroupScan {
-    pub(super) fn new(job_type: JobType, quota: Quota, survey: Survey, cursor: Cursor, now: Timestamp) -> Self {
-        let round_robin = RoundRobin::new(quota, cursor, now);
+    /// `round_robin` must have the same `quota`.
+    pub(super) fn new(job_type: JobType, quota: Quota, survey: Survey, round_robin: RoundRobin) -> Self {
         Self { job_type, quota, has_holds: survey.has_group_holds, skips_locked: false, round_robin }
     }
 
@@ -138,9 +151,7 @@ impl GroupScan {
 
     /// Finds the next job that may start. `limit` is how many more jobs the type can take.
     pub(super) async fn advance(&mut self, tx: &dyn Tx, limit: usize) -> Result<()> {
-        // The round-robin looks up some groups a second time when it wraps around. `passed` caches those lookups, to
-        // save the queries.
-        let mut passed = Vec::new();
+        let mut known = NextGroups::new();
         while let Some(lookup) = self.round_robin.advance(limit) {
             match lookup {
                 Lookup::NextPriority { below } => {
@@ -148,14 +159,10 @@ impl GroupScan {
                     self.round_robin.found_priority(found);
                 }
                 Lookup::NextGroup { priority, after } => {
-                    let found = match passed.iter().find(|(earlier, _)| *earlier == lookup) {
-                        Some((_, found)) => *found,
-                        None => self.next_group(tx, priority, after).await?,
-                    };
-                    self.round_robin.found_group(found);
-                    if self.round_robin.first().is_none() {
-                        passed.push((lookup, found));
+                    if !known.contains_key(&(priority, after)) {
+                        self.read_groups(tx, priority, after, &mut known).await?;
                     }
+                    self.round_robin.found_group(known.get(&(priority, after)).copied().flatten());
                 }
                 Lookup::FirstOfGroup { priority, job, limit } => {
                     let found = self.first_of_group(tx, priority, job, limit).await?;
@@ -166,12 +173,43 @@ impl GroupScan {
         Ok(())
     }
 
-    async fn next_group(&self, tx: &dyn Tx, priority: i64, after: Option<JobRef>) -> Result<Option<(Head, Usage)>> {
+    /// Adds the group that follows that of `after` to `known`, and as many further ones as are worth reading.
+    async fn read_groups(
+        &self,
+        tx: &dyn Tx,
+        priority: i64,
+        mut after: Option<JobRef>,
+        known: &mut NextGroups,
+    ) -> Result<()> {
+        let limit = if self.skips_locked { 1 } else { self.round_robin.read_ahead() };
+        let groups = self.next_groups(tx, priority, after, limit).await?;
+        for &(head, usage) in &groups {
+            known.insert((priority, after), Some((head, usage)));
+            after = Some(head.job);
+        }
+        if groups.len() < limit {
+            known.insert((priority, after), None);
+        }
+        Ok(())
+    }
+
+    async fn next_groups(
+        &self,
+        tx: &dyn Tx,
+        priority: i64,
+        after: Option<JobRef>,
+        limit: usize,
+    ) -> Result<Vec<(Head, Usage)>> {
         let has_max = self.quota.max_running.is_some();
         let has_rate = self.quota.rate.is_some();
-        let params: Params<'_> = &[&has_max, &has_rate, &self.has_holds, &self.job_type, &priority, &after];
-        let sql = if self.skips_locked { NEXT_UNLOCKED_GROUP } else { NEXT_GROUP };
-        tx.first(sql, params, |row| Ok((head(row)?, usage(row)?))).await
+        let params: Params<'_> = &[&has_max, &has_rate, &self.has_holds, &self.job_type, &priority, &after, &limit];
+        let group = |row: &dyn Row| Ok((head(row)?, usage(row)?));
+        if limit == 1 {
+            let sql = if self.skips_locked { NEXT_UNLOCKED_GROUP } else { NEXT_GROUP };
+            return tx.all(sql, &params[..params.len() - 1], group).await;
+        }
+        let numbered = tx.all(NEXT_GROUPS, params, |row| Ok((row.get::<i64>("number")?, group(row)?))).await?;
+        Ok(BTreeMap::from_iter(numbered).into_values().collect())
     }
 
     async fn first_of_group(&self, tx: &dyn Tx, priority: i64, job: JobRef, limit: usize) -> Result<Vec<Head>> {

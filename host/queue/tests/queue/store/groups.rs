@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Claimed, Group, NewJob, Next, Obstacle, PauseScope, Quota, Receipt, WriteContext};
+use jobq_queue::{Claim, Claimed, Claims, Group, NewJob, Next, Obstacle, PauseScope, Quota, Receipt, WriteContext};
 
 use super::limits::{limited, max_running, rate};
 use super::{HOUR, MayHaveMore, Queue, claim, failure, job, next_in, receipt};
@@ -209,9 +209,9 @@ fn a_group_has_1_to_255_bytes() {
 #[test]
 async fn many_groups_at_their_limit_do_not_starve_one_of_lower_priority() {
     let queue = limited(Quota::default(), max_running(1)).await;
-    let busy = (0..400).map(|number| NewJob { priority: 1, ..of_group(&format!("busy-{}", number / 2)) });
+    let busy = (0..800).map(|number| NewJob { priority: 1, ..of_group(&format!("busy-{}", number / 2)) });
     queue.store.enqueue(WriteContext::local(), busy.collect()).await.unwrap();
-    assert_eq!(queue.claim(200).await.len(), 200);
+    assert_eq!(queue.claim(400).await.len(), 400);
     add(&queue, &[("free", 1)]).await;
     // One claim looks at a bounded number of groups, and asks for another claim if there are more.
     for _ in 0..9 {
@@ -222,4 +222,55 @@ async fn many_groups_at_their_limit_do_not_starve_one_of_lower_priority() {
         assert_ne!(next_in(&claims, "work"), Ok(None));
     }
     panic!("the free group starves");
+}
+
+/// Adds one job to each of `count` groups, and puts the groups on hold for an hour.
+async fn add_held_groups(queue: &Queue, count: usize) {
+    let jobs = (0..count).map(|number| of_group(&format!("held-{number}")));
+    queue.store.enqueue(WriteContext::local(), jobs.collect()).await.unwrap();
+    let claimed = queue.claim(count).await;
+    let failures = claimed.iter().map(|job| {
+        let receipt = Receipt { group_hold: Some(HOUR), ..receipt(job) };
+        queue.store.fail(WriteContext::local(), receipt, failure(Next::Retry(Duration::ZERO)))
+    });
+    assert_eq!(futures_util::future::try_join_all(failures).await.unwrap().len(), count);
+}
+
+/// Claims as a worker does that has noticed this many `changes`, until it gets a job or may sleep. Returns the last
+/// response.
+async fn search(queue: &Queue, changes: u64) -> Claims {
+    for _ in 0..12 {
+        let claims = queue.store.claim(Claim { changes, ..claim("work", 1) }).await.unwrap();
+        if !claims.jobs.is_empty() || next_in(&claims, "work").unwrap().unwrap() > HOUR / 2 {
+            return claims;
+        }
+    }
+    panic!("the search doesn't end");
+}
+
+#[test]
+async fn a_worker_sleeps_until_the_first_of_many_groups_opens() {
+    let queue = Queue::fresh();
+    add_held_groups(&queue, 600).await;
+    assert!(!search(&queue, 1).await.exhausted[0].is_throttled, "a drain doesn't wait for them");
+    for _ in 0..12 {
+        let poll = queue.store.claim(Claim { changes: 1, ..claim("work", 1) }).await.unwrap();
+        assert!(next_in(&poll, "work").unwrap().unwrap() > HOUR / 2, "a poll starts no new search");
+    }
+
+    add(&queue, &[("held-3x", 1)]).await;
+    assert_eq!(groups(&queue, &search(&queue, 2).await.jobs).await, "held-3x");
+}
+
+#[test]
+async fn polls_find_an_open_group_among_many_after_a_change_that_nobody_has_noticed() {
+    let queue = Queue::fresh();
+    add_held_groups(&queue, 600).await;
+    search(&queue, 0).await;
+    add(&queue, &[("held-3x", 1)]).await;
+    let mut found = String::new();
+    for _ in 0..12 {
+        found += &claimed(&queue, 1).await;
+    }
+    assert_eq!(found, "held-3x");
 }

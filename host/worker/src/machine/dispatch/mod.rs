@@ -134,6 +134,8 @@ pub(crate) struct Dispatch {
     served: BTreeMap<Option<TenantName>, u64>,
     /// How often the queue has changed. Comparing counts reveals a change that happened while a claim was in flight.
     changes: u64,
+    /// How many of those changes were only assumed by a regular poll.
+    polls: u64,
     /// When the next regular poll is due, which claims even if no change was reported.
     next_poll: Instant,
     pause: Duration,
@@ -160,6 +162,7 @@ impl Dispatch {
             positions: 0,
             served: BTreeMap::new(),
             changes: 0,
+            polls: 0,
             next_poll: now,
             retry_at: None,
             retry_pause: MIN_RETRY_PAUSE,
@@ -337,6 +340,7 @@ impl Dispatch {
     fn poll(&mut self, now: Instant) {
         let PollIntervals { min: min_poll, max: max_poll } = self.capacity.poll;
         self.changed();
+        self.polls += 1;
         self.next_poll = now + self.pause;
         self.pause = (self.pause * 2).clamp(min_poll, (max_poll * IDLE_POLL_FACTOR).max(min_poll));
     }
@@ -543,7 +547,16 @@ impl Dispatch {
         }
         let rules = self.capacity.rules.clone();
         let turns = self.turns(&load);
-        Some(Claim { wants, slots: free, turns, lease: self.capacity.lease, rules, worker: self.worker.clone() })
+        let worker = self.worker.clone();
+        Some(Claim {
+            wants,
+            slots: free,
+            turns,
+            lease: self.capacity.lease,
+            rules,
+            worker,
+            changes: self.changes - self.polls,
+        })
     }
 
     /// Returns the place in the line of the operator, and of each tenant whose types are served.

@@ -89,6 +89,7 @@ impl Pool {
             claimed_at: Timestamp::from_millis(0),
             group: None,
             has_steps: false,
+            resumed: jobq_queue::Resumed::default(),
             has_started: false,
             start_by: None,
             trace_parent: None,
