@@ -72,6 +72,12 @@ pub(crate) trait ClaimBackend {
 
     /// Remembers the position for the next claim. It is kept in memory, and isn't part of the transaction.
     fn set_round_robin_position(&self, job_type: JobType, cursor: Cursor);
+
+    /// Returns whose changed parent the previous claim handled last.
+    fn last_parent_owner(&self) -> String;
+
+    /// Remembers the owner for the next claim. It is kept in memory, and isn't part of the transaction.
+    fn set_last_parent_owner(&self, owner: String);
 }
 
 /// The rare conditions that give a claim extra work. One short statement checks them all, so that the usual claim skips

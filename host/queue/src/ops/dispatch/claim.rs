@@ -11,9 +11,10 @@ use super::gates::{Admission, Limited};
 use super::groups::{self, GroupScan};
 use super::tenant_limits::TenantLimits;
 use super::{deferred, rates};
-use crate::ops::lifecycle::children;
+use crate::ops::lifecycle::{children, resumed};
 use crate::ops::set_aside;
 use crate::policy::limits::Gate;
+use crate::policy::round_robin::RoundRobin;
 use crate::sql::{Result, Tx};
 use crate::{Claim, Claimed, Claims, Exhausted, JobRef, JobType, Timestamp, Turns, Want};
 
@@ -26,7 +27,9 @@ pub(crate) async fn claim(mut db: impl ClaimBackend, claim: &Claim) -> Result<Cl
     let mut survey = take_survey(&mut db, claim).await?;
     let mut children = children::Update::default();
     if survey.has_changed_parents {
-        children = children::update(db.tx()).await?;
+        let mut owner = db.last_parent_owner();
+        children = children::update(db.tx(), &mut owner).await?;
+        db.set_last_parent_owner(owner);
         survey = take_survey(&mut db, claim).await?;
     }
 
@@ -37,13 +40,15 @@ pub(crate) async fn claim(mut db: impl ClaimBackend, claim: &Claim) -> Result<Cl
     }
 
     // 3. Make the deferred jobs of those types claimable again, if they have become due.
-    if plan.promote(&db).await? {
+    let has_promoted = plan.promote(&db).await?;
+    if has_promoted {
         survey = take_survey(&mut db, claim).await?;
         plan.reread_next_deferred(&db).await?;
     }
 
     // 4. Read the first due jobs of each type.
-    read_first_jobs(&db, &mut plan.types, claim.slots, survey).await?;
+    let changes = if has_promoted || children.has_changed { None } else { Some(claim.changes) };
+    read_first_jobs(&db, &mut plan.types, claim.slots, survey, changes).await?;
 
     // 5. Lease jobs in claim order and by turns, and count the leased jobs against the rate limits.
     let mut jobs = plan.lease(&db, claim, claim.slots).await?;
@@ -55,6 +60,7 @@ pub(crate) async fn claim(mut db: impl ClaimBackend, claim: &Claim) -> Result<Cl
         of_type.record_starts(db.tx(), &jobs).await?;
     }
     plan.tenants.record_starts(db.tx(), &jobs).await?;
+    resumed::add_to(db.tx(), &mut jobs).await?;
 
     // 6. Report which types have nothing more to claim, and until when.
     let has_locked = children.has_locked || plan.types.iter().any(|of_type| of_type.has_locked);
@@ -86,7 +92,7 @@ pub(crate) async fn precheck(mut db: impl ClaimBackend, claim: &Claim) -> Result
         if of_type.has_job_to_promote(db.tx().now()) {
             return Ok(None);
         }
-        read_first_jobs(&db, std::slice::from_mut(of_type), claim.slots, survey).await?;
+        read_first_jobs(&db, std::slice::from_mut(of_type), claim.slots, survey, Some(claim.changes)).await?;
         if of_type.first().is_some() || of_type.jobs_to_defer().count() > deferred::TOLERATED {
             return Ok(None);
         }
@@ -323,12 +329,14 @@ struct TypeClaim<B: ClaimBackend> {
     has_locked: bool,
 }
 
-/// Starts the scans of `types`, so that each type knows its [first](TypeClaim::first) job.
+/// Starts the scans of `types`, so that each type knows its [first](TypeClaim::first) job. `changes` is as for
+/// [`RoundRobin::new`].
 async fn read_first_jobs<B: ClaimBackend>(
     db: &B,
     types: &mut [TypeClaim<B>],
     free_slots: usize,
     survey: Survey,
+    changes: Option<u64>,
 ) -> Result<()> {
     let mut holds = BTreeMap::new();
     if survey.has_group_holds {
@@ -347,8 +355,8 @@ async fn read_first_jobs<B: ClaimBackend>(
         let job_type = &of_type.want.job_type;
         if db.may_have_groups(job_type) {
             let quota = of_type.limited.map(|limited| limited.limits.per_group).unwrap_or_default();
-            let cursor = db.round_robin_position(job_type);
-            let mut groups = GroupScan::new(job_type.clone(), quota, survey, cursor, db.tx().now());
+            let round_robin = RoundRobin::new(quota, db.round_robin_position(job_type), changes, db.tx().now());
+            let mut groups = GroupScan::new(job_type.clone(), quota, survey, round_robin);
             groups.advance(db.tx(), of_type.want.limit(free_slots)).await?;
             of_type.groups = Some(groups);
         }
@@ -375,7 +383,7 @@ async fn has_due_job(db: &impl ClaimBackend, job_type: &JobType, survey: Survey)
     if probe.has_job_to_promote(db.tx().now()) {
         return Ok(true);
     }
-    read_first_jobs(db, std::slice::from_mut(&mut probe), 1, survey).await?;
+    read_first_jobs(db, std::slice::from_mut(&mut probe), 1, survey, None).await?;
     Ok(probe.first().is_some())
 }
 

@@ -3,7 +3,7 @@
 use crate::ops::lifecycle::dependencies;
 use crate::ops::query::job_row::trace_parent;
 use crate::sql::{Result, Row, Sql, Tx, sql};
-use crate::{Claim, Claimed, JobRef, JobType, Lease, Timestamp};
+use crate::{Claim, Claimed, JobRef, JobType, Lease, Resumed, Timestamp};
 
 /// The columns that [`read`] needs from the table aliased as `job`. A statement must return two more columns: `token`,
 /// the new fencing token, and `has_started`, which says whether an earlier attempt of the job has started.
@@ -36,6 +36,7 @@ pub(crate) fn read(row: &dyn Row, job_type: &JobType, claim: &Claim, now: Timest
         scheduled_at: row.get("scheduled_at")?,
         claimed_at: now,
         has_steps: row.get("has_steps")?,
+        resumed: Resumed::default(),
         has_started: row.get("has_started")?,
         start_by: row.get("start_by")?,
         trace_parent: trace_parent(row)?,

@@ -1,6 +1,9 @@
 //! Releases, cancels and revives the children of parents that have changed.
 //!
 //! Each claim does a bounded amount of this work. The result depends only on stored state, so a crash loses nothing.
+//! The owners of the parents take turns, so that one tenant's long chain doesn't hold up the others.
+
+use std::collections::BTreeMap;
 
 use super::dependencies::{self, NewDependency};
 use super::{acted_on, awaited, holders, successors};
@@ -20,18 +23,18 @@ const BUDGET: usize = 500;
 /// claim, so it must stay short even if the server is far away.
 const REMOTE_COST: usize = 16;
 
-/// Finds and locks the first changed parent after `$1`. Skips the parents that another transaction has locked, but not
-/// those that have been deleted.
+/// Finds and locks the first changed parent after the owner `$1` and the parent `$2`. Skips the parents that another
+/// transaction has locked, but not those that have been deleted.
 ///
 /// The lock ensures that no change to the parent's status is missed. If the change has already committed, this claim
 /// sees it. Otherwise, the transaction that makes the change has to wait for this claim. It then sees all the children
 /// that the claim saw, and so adds the parent to `jobs__changed_parents` again.
 const NEXT_CHANGED: Sql = sql!(
     r#"
-    SELECT parent FROM "jobs__changed_parents" AS changed WHERE parent > $1
+    SELECT owner, parent FROM "jobs__changed_parents" AS changed WHERE (owner, parent) > ($1, $2)
     {postgres: AND (EXISTS (SELECT 1 FROM "jobs" WHERE seq = changed.parent FOR SHARE SKIP LOCKED)
                     OR (SELECT seq FROM "jobs" WHERE seq = changed.parent) IS NULL)}
-    ORDER BY parent LIMIT 1"#
+    ORDER BY owner, parent LIMIT 1"#
 );
 
 /// Removes many changed parents at once if they need no work, because they are unfinished, their children are all
@@ -125,8 +128,53 @@ pub(crate) struct Update {
     pub(crate) has_locked: bool,
 }
 
-/// Updates the children of the parents in `jobs__changed_parents`, starting with the oldest parent.
-pub(crate) async fn update(tx: &dyn Tx) -> Result<Update> {
+/// The order in which one claim visits the changed parents: each owner's oldest one, in turn.
+struct Rotation {
+    /// The owner whose turn it was last.
+    owner: String,
+    /// Each owner's newest parent that this claim has had to skip.
+    skipped: BTreeMap<String, JobRef>,
+}
+
+impl Rotation {
+    /// Finds and locks the oldest parent of the next owner that has one.
+    async fn next(&mut self, tx: &dyn Tx) -> Result<Option<JobRef>> {
+        let mut found = self.first_after(tx, &self.owner, JobRef::from_seq(i64::MAX)).await?;
+        if found.is_none() {
+            found = self.first_after(tx, "", JobRef::from_seq(i64::MIN)).await?;
+        }
+        let Some((owner, parent)) = found else { return Ok(None) };
+        self.owner = owner;
+        Ok(Some(parent))
+    }
+
+    async fn first_after(&self, tx: &dyn Tx, owner: &str, parent: JobRef) -> Result<Option<(String, JobRef)>> {
+        let read = |row: &dyn Row| Ok((row.get::<String>("owner")?, row.get("parent")?));
+        let mut found = tx.first(NEXT_CHANGED, &[&owner, &parent], read).await?;
+        while let Some((owner, parent)) = &found
+            && let Some(skipped) = self.skipped.get(owner)
+            && parent <= skipped
+        {
+            found = tx.first(NEXT_CHANGED, &[owner, skipped], read).await?;
+        }
+        Ok(found)
+    }
+
+    /// Leaves `parent`, which [`Self::next`] has just returned, to a later claim.
+    fn skip(&mut self, parent: JobRef) {
+        self.skipped.insert(self.owner.clone(), parent);
+    }
+}
+
+/// Updates the children of the parents in `jobs__changed_parents`. `owner` is whose turn it was last, before and after.
+pub(crate) async fn update(tx: &dyn Tx, owner: &mut String) -> Result<Update> {
+    let mut rotation = Rotation { owner: std::mem::take(owner), skipped: BTreeMap::new() };
+    let done = update_in_turn(tx, &mut rotation).await;
+    *owner = rotation.owner;
+    done
+}
+
+async fn update_in_turn(tx: &dyn Tx, rotation: &mut Rotation) -> Result<Update> {
     let mut done = Update::default();
     if tx.exists(locks::DEPENDENCIES_ARE_TAKEN, &[]).await? {
         return Ok(done);
@@ -135,9 +183,8 @@ pub(crate) async fn update(tx: &dyn Tx) -> Result<Update> {
 
     let cost = if tx.is_remote() { REMOTE_COST } else { 1 };
     let mut left = BUDGET;
-    let mut skipped = JobRef::from_seq(i64::MIN);
     while left > 0 {
-        let Some(job) = tx.first(NEXT_CHANGED, &[&skipped], |row| row.get("parent")).await? else {
+        let Some(job) = rotation.next(tx).await? else {
             done.has_locked = tx.exists(ANY_CHANGED, &[]).await?;
             return Ok(done);
         };
@@ -166,7 +213,7 @@ pub(crate) async fn update(tx: &dyn Tx) -> Result<Update> {
         if progress.has_locked {
             // Skip this parent without counting it against the budget. Otherwise, many locked jobs could use up the
             // budget of every claim, and the parents after them would never be reached.
-            skipped = job;
+            rotation.skip(job);
         } else {
             left = left.saturating_sub(cost);
         }
@@ -263,6 +310,12 @@ struct Child {
     is_exclusive: bool,
     is_successor: bool,
     timing: Timing,
+}
+
+/// Revives those of `jobs` that were cancelled by a parent and have no broken dependency. The caller must have locked them.
+pub(super) async fn revive(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> {
+    // All of them are cancelled already, so none needs an error.
+    reconcile(tx, jobs, "").await
 }
 
 /// Blocks, releases, cancels or revives jobs according to the states of their dependencies. Cancelled jobs get `error`.

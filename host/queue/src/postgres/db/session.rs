@@ -37,6 +37,8 @@ pub(crate) struct Shared {
     /// A type's groups take turns to have a job claimed, and this records whose turn is next. It is only a hint, and is
     /// lost with the process.
     round_robin_positions: RefCell<HashMap<JobType, Cursor>>,
+    /// Whose changed parent a claim handled last. This is only a hint too.
+    last_parent_owner: RefCell<String>,
     /// Where the search for each type's first job begins.
     search_starts: RefCell<HashMap<JobType, SearchStart>>,
     /// Whether this transaction repeats a failed one with savepoints, to find the rows that caused the failure.
@@ -111,6 +113,10 @@ impl Session {
 
     pub(crate) fn take_tally(&self) -> Tally {
         self.shared.take_tally()
+    }
+
+    pub(crate) fn last_parent_owner(&self) -> RefMut<'_, String> {
+        self.shared.last_parent_owner.borrow_mut()
     }
 
     pub(crate) fn round_robin_position(&self, job_type: &JobType) -> Cursor {

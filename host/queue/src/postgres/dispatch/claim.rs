@@ -158,6 +158,14 @@ impl ClaimBackend for PostgresClaim<'_> {
     fn set_round_robin_position(&self, job_type: JobType, cursor: Cursor) {
         self.db.set_round_robin_position(job_type, cursor);
     }
+
+    fn last_parent_owner(&self) -> String {
+        self.db.last_parent_owner().clone()
+    }
+
+    fn set_last_parent_owner(&self, owner: String) {
+        *self.db.last_parent_owner() = owner;
+    }
 }
 
 fn read_survey(row: &tokio_postgres::Row, names: &[&str]) -> error::Result<(Survey, WantedTypes)> {

@@ -188,4 +188,12 @@ impl ClaimBackend for SqliteClaim<'_, '_> {
     fn set_round_robin_position(&self, job_type: JobType, cursor: Cursor) {
         self.db.set_round_robin_position(job_type, cursor);
     }
+
+    fn last_parent_owner(&self) -> String {
+        self.db.last_parent_owner().clone()
+    }
+
+    fn set_last_parent_owner(&self, owner: String) {
+        *self.db.last_parent_owner() = owner;
+    }
 }

@@ -325,3 +325,22 @@ async fn a_running_child_is_not_cancelled_when_its_retried_parent_dies_again() {
     queue.store.fail(WriteContext::local(), receipt(&running), failure(Next::Retry(Duration::ZERO))).await.unwrap();
     assert_eq!(due_children(&queue).await, [child]);
 }
+
+#[test]
+async fn a_tenants_long_chain_does_not_hold_up_the_dependencies_of_others() {
+    let queue = Queue::fresh();
+    let mut chain = vec![job("acme.link")];
+    for _ in 0..1_500 {
+        let link = NewJob { after: after(&[&chain[chain.len() - 1].id]).after, ..job("acme.link") };
+        chain.push(link);
+    }
+    let head = chain[0].id.clone();
+    queue.store.enqueue(WriteContext::local(), chain).await.unwrap();
+    let parent = queue.add(job("zenith.parent")).await;
+    let child = queue.add(after_settled(&parent)).await;
+
+    for job in [&head, &parent] {
+        queue.store.cancel(WriteContext::local(), job).await.unwrap();
+    }
+    assert_eq!(due_children(&queue).await, [child]);
+}
