@@ -17,3 +17,36 @@ BEGIN
       HINT = 'stop it first; a daemon that was killed counts as running for 90 seconds';
   END IF;
 END $$;
+
+ALTER TABLE "jobs__changed_parents" ADD COLUMN owner text COLLATE "C" NOT NULL DEFAULT '';
+
+CREATE INDEX "{jobs}__changed_owners" ON "jobs__changed_parents" (owner, parent);
+
+CREATE FUNCTION "jobs__note_owner"() RETURNS trigger LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  new.owner := coalesce((SELECT substring(type FROM '^([^.]*)[.]') FROM "jobs" WHERE seq = new.parent), '');
+  RETURN new;
+END $$;
+CREATE TRIGGER "{jobs}__note_owner" BEFORE INSERT ON "jobs__changed_parents" FOR EACH ROW EXECUTE FUNCTION "jobs__note_owner"();
+
+CREATE TABLE "jobs__stuck" (
+  seq   bigint PRIMARY KEY,
+  type  text COLLATE "C" NOT NULL,
+  lease bigint NOT NULL,
+  since timestamptz(3) NOT NULL
+);
+
+CREATE INDEX "{jobs}__stuck_types" ON "jobs__stuck" (type);
+
+-- A daemon whose role doesn't own the queue needs the same privileges on the new table as on the steps.
+DO $$
+DECLARE
+  granted record;
+BEGIN
+  FOR granted IN
+    SELECT privilege_type, CASE WHEN grantee = 0 THEN 'PUBLIC' ELSE grantee::regrole::text END AS role
+    FROM pg_class, aclexplode(relacl) WHERE oid = '"jobs__steps"'::regclass
+  LOOP
+    EXECUTE format('GRANT %s ON "jobs__stuck" TO %s', granted.privilege_type, granted.role);
+  END LOOP;
+END $$;

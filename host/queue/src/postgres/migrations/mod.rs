@@ -13,6 +13,39 @@ const SCHEMA: &str = include_str!("schema.sql");
 /// Upgrades a queue from the schema version `PREVIOUS` to `LATEST`.
 const MIGRATION: &str = include_str!("from_0_3_0.sql");
 
+/// Runs the statements `{migrate}` without holding up the application.
+///
+/// While a statement waits for a lock, the application's writes to that table queue behind it. So it waits only
+/// briefly, and the migration is undone and tried again after a pause. It gives up after the session's `lock_timeout`,
+/// or after 30 seconds if that isn't set, and names the transactions that have used the queue's tables all that time.
+const WHEN_UNLOCKED: &str = r#"
+DO $migration$
+DECLARE
+  began timestamptz := clock_timestamp();
+  patience interval := coalesce(nullif(current_setting('lock_timeout'), '0'), '30s')::interval;
+  blockers text;
+BEGIN
+SET LOCAL lock_timeout = '100ms';
+LOOP
+BEGIN
+{migrate}
+RETURN;
+EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+  EXIT WHEN clock_timestamp() > began + patience;
+  PERFORM pg_sleep(0.9);
+END;
+END LOOP;
+SELECT string_agg(format('process %s (user %L, application %L)', pid, usename, application_name), ', ' ORDER BY pid)
+INTO blockers FROM pg_stat_activity
+WHERE pid <> pg_backend_pid() AND datname = current_database() AND coalesce(xact_start, began) <= began AND pid IN (
+  SELECT pid FROM pg_locks JOIN pg_class ON pg_class.oid = relation
+  WHERE granted AND relnamespace = '"{schema}"'::regnamespace AND (relname = '{jobs}' OR starts_with(relname, '{jobs}__')));
+RAISE object_in_use USING
+  MESSAGE = 'the queue cannot be upgraded while its tables are locked by ' || coalesce(blockers, 'other transactions'),
+  HINT = 'nothing was changed; try again when they have ended, or end one with `SELECT pg_terminate_backend(PROCESS)`';
+END $migration$;
+"#;
+
 /// The schema version of jobq 0.3.0. Older queues are refused.
 const PREVIOUS: i64 = 19;
 
@@ -108,7 +141,7 @@ pub fn schema(options: &PostgresOptions) -> String {
         .replace("{previous}", &PREVIOUS.to_string())
         .replace("{register}", &register)
         .replace("{create}", SCHEMA)
-        .replace("{migrate}", MIGRATION);
+        .replace("{migrate}", &migration());
 
     let names = Names { schema: options.schema.clone(), table: options.table.clone() };
     names.put_into(&format!("{BEGIN_SCRIPT}{PREPARE}{body}COMMIT;\n"))
@@ -167,13 +200,17 @@ async fn run_missing(db: &Connection, mode: OpenMode) -> Result<(), OpenError> {
 
 async fn apply(db: &Connection, missing: Missing) -> Result<(), OpenError> {
     let script = match missing {
-        Missing::Tables => SCHEMA,
-        Missing::Migration => MIGRATION,
+        Missing::Tables => SCHEMA.to_owned(),
+        Missing::Migration => migration(),
     };
     db.batch(PREPARE).await?;
-    db.batch_without_timeout(script).await?;
+    db.batch_without_timeout(&script).await?;
     db.query(REGISTER, &[&LATEST, &COMPATIBLE_WITH]).await?;
     Ok(())
+}
+
+fn migration() -> String {
+    WHEN_UNLOCKED.replace("{migrate}", MIGRATION)
 }
 
 /// Returns what the queue still needs, or `None` if it is ready for use.

@@ -75,7 +75,7 @@ CREATE TABLE "jobs" (
   crashes bigint NOT NULL DEFAULT 0,
   -- Whether the job waits for a parent.
   blocked boolean NOT NULL DEFAULT false,
-  -- Who cancelled the job: operator, parent, expiry, replacement or queue. NULL unless it is cancelled.
+  -- Who cancelled the job: operator, cascade, parent, expiry, replacement or queue. NULL unless it is cancelled.
   cancelled_by text COLLATE "C",
   -- The id of the job whose handler enqueued this job. That job may have been deleted since.
   enqueued_by text,
@@ -215,10 +215,11 @@ CREATE TABLE "jobs__steps" (
   failures    bigint NOT NULL DEFAULT 0,
   -- A JSON array with the ids of the jobs that the step waits for.
   awaited     text,
-  -- A JSON object. For each job that the step enqueued but whose unique key was taken, it has the id of the key's
-  -- holder, and that of the holder's creator if that has the same type as the step's job.
+  -- A JSON object with the id of each job that the step enqueued. The value is null if the job was inserted. If its
+  -- unique key was taken, it is the id of the key's holder, and that of the holder's creator if that has the same type
+  -- as the step's job.
   aliases     text,
-  -- The step that contains this one. Empty: a replay needn't reach it.
+  -- The step that contains this one. Empty: a patch from jobq 0.3.0, whose step is unknown.
   parent_step text COLLATE "C",
   PRIMARY KEY (seq, name)
 );
@@ -264,10 +265,21 @@ CREATE INDEX "{jobs}__backward" ON "jobs__after" (parent, seq) WHERE seq <= pare
 -- that handles one change can't also delete a change that commits later.
 CREATE TABLE "jobs__changed_parents" (
   number bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-  parent bigint NOT NULL
+  parent bigint NOT NULL,
+  -- The part of the parent's type before the first dot, which is how tenants are named. Owners take turns.
+  owner  text COLLATE "C" NOT NULL DEFAULT ''
 );
 
 CREATE INDEX "{jobs}__changed" ON "jobs__changed_parents" (parent);
+
+CREATE INDEX "{jobs}__changed_owners" ON "jobs__changed_parents" (owner, parent);
+
+CREATE FUNCTION "jobs__note_owner"() RETURNS trigger LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  new.owner := coalesce((SELECT substring(type FROM '^([^.]*)[.]') FROM "jobs" WHERE seq = new.parent), '');
+  RETURN new;
+END $$;
+CREATE TRIGGER "{jobs}__note_owner" BEFORE INSERT ON "jobs__changed_parents" FOR EACH ROW EXECUTE FUNCTION "jobs__note_owner"();
 
 -- Blocks the child of a new dependency. The first lock keeps the parent from being deleted. The second keeps another
 -- parent from releasing the child before this transaction commits.
@@ -323,6 +335,17 @@ BEGIN
   RETURN new;
 END $$;
 CREATE TRIGGER "{jobs}__signal" BEFORE INSERT ON "jobs__signals" FOR EACH ROW EXECUTE FUNCTION "jobs__signal"();
+
+-- The jobs whose history doesn't fit the code that last tried to run them. A row applies while its job is failed and has
+-- this fencing token.
+CREATE TABLE "jobs__stuck" (
+  seq   bigint PRIMARY KEY,
+  type  text COLLATE "C" NOT NULL,
+  lease bigint NOT NULL,
+  since timestamptz(3) NOT NULL
+);
+
+CREATE INDEX "{jobs}__stuck_types" ON "jobs__stuck" (type);
 
 -- Jobs whose rows the database refuses to change, for example because of an application's trigger.
 CREATE TABLE "jobs__set_aside" (

@@ -73,7 +73,7 @@ CREATE TABLE "jobs" (
   crashes INTEGER NOT NULL DEFAULT 0,
   -- Whether the job waits for a parent.
   blocked INTEGER NOT NULL DEFAULT 0,
-  -- Who cancelled the job: operator, parent, expiry, replacement or queue. NULL unless it is cancelled.
+  -- Who cancelled the job: operator, cascade, parent, expiry, replacement or queue. NULL unless it is cancelled.
   cancelled_by TEXT,
   -- The id of the job whose handler added this one. That job may have been deleted since.
   enqueued_by TEXT,
@@ -210,10 +210,11 @@ CREATE TABLE "jobs__steps" (
   failures    INTEGER NOT NULL DEFAULT 0,
   -- A JSON array with the ids of the jobs that the step waits for.
   awaited     TEXT,
-  -- A JSON object. For each job that the step enqueued but whose unique key was taken, it has the id of the key's
-  -- holder, and that of the holder's creator if that has the same type as the step's job.
+  -- A JSON object with the id of each job that the step enqueued. The value is null if the job was inserted. If its
+  -- unique key was taken, it is the id of the key's holder, and that of the holder's creator if that has the same type
+  -- as the step's job.
   aliases     TEXT,
-  -- The step that contains this one. Empty: a replay needn't reach it.
+  -- The step that contains this one. Empty: a patch from jobq 0.3.0, whose step is unknown.
   parent_step TEXT,
   PRIMARY KEY (seq, name)
 ) STRICT, WITHOUT ROWID;
@@ -234,7 +235,15 @@ CREATE TABLE "jobs__changes" (
 ) STRICT, WITHOUT ROWID;
 
 -- Parents whose status has changed since their children were last updated. Each claim works through some of them.
-CREATE TABLE "jobs__changed_parents" (parent INTEGER PRIMARY KEY) STRICT;
+-- Owners take turns. A parent's owner is the part of its type before the first dot, which is how tenants are named.
+CREATE TABLE "jobs__changed_parents" (parent INTEGER PRIMARY KEY, owner TEXT NOT NULL DEFAULT '') STRICT;
+
+CREATE INDEX "jobs__changed_owners" ON "jobs__changed_parents" (owner);
+
+CREATE TRIGGER "jobs__note_owner" AFTER INSERT ON "jobs__changed_parents" BEGIN
+  UPDATE "jobs__changed_parents" SET owner = (SELECT substr(type, 1, instr(type, '.') - 1) FROM "jobs" WHERE seq = new.parent)
+  WHERE parent = new.parent AND (SELECT instr(type, '.') FROM "jobs" WHERE seq = new.parent);
+END;
 
 -- Dependencies. An application adds one by inserting seq and parent in the transaction that inserts the job.
 CREATE TABLE "jobs__after" (
@@ -299,6 +308,17 @@ END;
 CREATE TRIGGER "jobs__forget_signals" AFTER DELETE ON "jobs" BEGIN
   DELETE FROM "jobs__signals" WHERE seq = old.seq;
 END;
+
+-- The jobs whose history doesn't fit the code that last tried to run them. A row applies while its job is failed and has
+-- this fencing token.
+CREATE TABLE "jobs__stuck" (
+  seq   INTEGER PRIMARY KEY,
+  type  TEXT NOT NULL,
+  lease INTEGER NOT NULL,
+  since INTEGER NOT NULL
+) STRICT;
+
+CREATE INDEX "jobs__stuck_types" ON "jobs__stuck" (type);
 
 -- Jobs whose rows the database refuses to change, for example because of an application's trigger.
 CREATE TABLE "jobs__set_aside" (

@@ -237,3 +237,55 @@ async fn the_printed_sql_brings_an_older_queue_up_to_date() {
     let store = PostgresStore::open(options, OpenMode::Existing).unwrap();
     run_every_operation(&store).await;
 }
+
+/// Opens a transaction that locks the queue's tables as `pg_dump` does.
+async fn reader(options: &PostgresOptions) -> Client {
+    let reader = connect(url(), "jobq").await;
+    let schema = &options.schema;
+    let lock = format!(
+        "SET application_name = 'nightly dump';
+         BEGIN; LOCK TABLE {schema}.jobs, {schema}.jobs__after, {schema}.jobs__changed_parents IN ACCESS SHARE MODE"
+    );
+    reader.batch_execute(&lock).await.unwrap();
+    reader
+}
+
+#[test]
+async fn the_application_keeps_writing_while_the_upgrade_waits_for_a_reader() {
+    let (options, admin) = queue_of_0_3_0().await;
+    let reader = reader(&options).await;
+    let upgrade = tokio::task::spawn_blocking(move || open(&options).map(drop));
+    let waiting = "SELECT count(*) FROM pg_locks WHERE NOT granted AND relation = 'jobs__changed_parents'::regclass";
+    while number(&admin, waiting).await == 0 {
+        assert!(!upgrade.is_finished());
+    }
+
+    let dependent = "
+        WITH new AS (INSERT INTO jobs (type) VALUES ('work'), ('work') RETURNING seq)
+        INSERT INTO jobs__after (seq, parent) SELECT max(seq), min(seq) FROM new";
+    admin.batch_execute(dependent).await.unwrap();
+    reader.batch_execute("COMMIT").await.unwrap();
+    upgrade.await.unwrap().unwrap();
+}
+
+#[test]
+async fn an_upgrade_that_gives_up_names_what_blocks_it() {
+    let (options, admin) = queue_of_0_3_0().await;
+    let reader = reader(&options).await;
+    let process = number(&reader, "SELECT pg_backend_pid()::bigint").await;
+    let error = admin.batch_execute(&format!("SET lock_timeout = 1; {}", schema(&options))).await.unwrap_err();
+    let message = error.as_db_error().unwrap().message();
+    assert!(message.contains(&format!("process {process} ")) && message.contains("'nightly dump'"), "{message}");
+}
+
+/// The changelog promises this. If a migration must rewrite a table, say so there, and in the upgrade guide.
+#[test]
+async fn the_upgrade_rewrites_no_table() {
+    let (options, admin) = queue_of_0_3_0().await;
+    let versions = "
+        SELECT (SELECT sum(xmin::text::bigint) FROM jobs)::bigint + sum(relfilenode::bigint)::bigint FROM pg_class
+        WHERE relnamespace = current_schema()::regnamespace AND relkind = 'r' AND relname <> 'jobs__stuck'";
+    let before = number(&admin, versions).await;
+    open(&options).unwrap();
+    assert_eq!(number(&admin, versions).await, before);
+}

@@ -137,3 +137,17 @@ fn the_upgrade_waits_until_older_daemons_have_stopped() {
     drop(file.store());
     assert!(number(&file, "SELECT version FROM jobq_queues") > 31);
 }
+
+/// The changelog promises this. If a migration must rewrite a table, say so there, and in the upgrade guide.
+#[test]
+fn the_upgrade_rewrites_no_table() {
+    let file = queue_of_0_3_0();
+    let keeps_the_log = file.external();
+    let many = "INSERT INTO jobs (type) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000)
+                SELECT 'work' FROM n";
+    keeps_the_log.execute(many, []).unwrap();
+    keeps_the_log.execute_batch("PRAGMA journal_mode = WAL; PRAGMA wal_checkpoint(TRUNCATE)").unwrap();
+    let _store = file.store();
+    let pages_written: i64 = keeps_the_log.query_row("PRAGMA wal_checkpoint", [], |row| row.get(1)).unwrap();
+    assert!((1..50).contains(&pages_written), "{pages_written}");
+}
