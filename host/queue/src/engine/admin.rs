@@ -66,8 +66,14 @@ impl<E: Engine> Admin for E {
         from: Vec<Status>,
         cascade: Cascade,
     ) -> Result<BulkResult, StoreError> {
-        let order = BatchOrder::to_change(jobs.len());
-        self.write_for(context, order, async move |tx| cancel::many(tx, &jobs, &from, cascade).await).await
+        let mut sum = BulkResult::default();
+        for jobs in self.batches_to_change(jobs).await? {
+            let order = BatchOrder::to_change(jobs.len());
+            let from = from.clone();
+            sum +=
+                self.write_for(context, order, async move |tx| cancel::many(tx, &jobs, &from, cascade).await).await?;
+        }
+        Ok(sum)
     }
 
     async fn retry_many(
@@ -77,8 +83,14 @@ impl<E: Engine> Admin for E {
         from: Vec<Status>,
         steps: DropSteps,
     ) -> Result<BulkResult, StoreError> {
-        let order = BatchOrder::to_change(jobs.len());
-        self.write_for(context, order, async move |tx| retry::many(tx, &jobs, &from, &steps).await).await
+        let mut sum = BulkResult::default();
+        for jobs in self.batches_to_change(jobs).await? {
+            let order = BatchOrder::to_change(jobs.len());
+            let from = from.clone();
+            let steps = steps.clone();
+            sum += self.write_for(context, order, async move |tx| retry::many(tx, &jobs, &from, &steps).await).await?;
+        }
+        Ok(sum)
     }
 
     async fn delete_many(

@@ -127,6 +127,14 @@ pub(crate) trait Engine: Send + Sync + 'static {
     /// Deletes up to `limit` finished jobs for [`Maintenance::prune`](crate::Maintenance::prune).
     async fn delete_old_jobs(&self, retention: RetentionByType, limit: usize) -> Result<Pruned, StoreError>;
 
+    /// Splits `jobs` into the batches whose rows one transaction can rewrite, and keeps their order.
+    async fn batches_to_change(&self, jobs: Vec<JobRef>) -> Result<Vec<Vec<JobRef>>, StoreError> {
+        Ok(vec![jobs])
+    }
+
+    /// Gives the space of deleted rows back to the file system, if that is urgent.
+    async fn return_needed_room(&self) {}
+
     async fn erase_deleted(&self);
 
     async fn set_tag_indexes(&self, tags: Vec<String>) -> Result<(), StoreError>;

@@ -14,7 +14,7 @@ use crate::{
     Tenants,
 };
 
-/// How many jobs one transaction of an erasure deletes.
+/// The most jobs that one transaction of an erasure deletes.
 const ERASED_JOBS: usize = 100;
 
 #[async_trait]
@@ -49,7 +49,7 @@ impl<E: Engine> Tenants for E {
                 break;
             }
             for batch in jobs.chunks(ERASED_JOBS) {
-                if !erase_jobs(self, name.clone(), batch.to_vec()).await? {
+                if !erase_jobs(self, &name, batch.to_vec()).await? {
                     self.erase_deleted().await;
                     return Ok(());
                 }
@@ -62,9 +62,19 @@ impl<E: Engine> Tenants for E {
 }
 
 async fn erase_sources(engine: &impl Engine, name: TenantName) -> Result<bool, StoreError> {
-    engine.write(BatchOrder::Alone, async move |tx| erase::sources(tx, &name).await).await
+    let has_more = engine.write(BatchOrder::Alone, async move |tx| erase::sources(tx, &name).await).await?;
+    engine.return_needed_room().await;
+    Ok(has_more)
 }
 
-async fn erase_jobs(engine: &impl Engine, name: TenantName, jobs: Vec<JobRef>) -> Result<bool, StoreError> {
-    engine.write(BatchOrder::Alone, async move |tx| erase::jobs(tx, &name, &jobs).await).await
+/// Deletes `jobs`, in as many transactions as they need. Returns `false` if the tenant isn't being erased.
+async fn erase_jobs(engine: &impl Engine, name: &TenantName, mut jobs: Vec<JobRef>) -> Result<bool, StoreError> {
+    while !jobs.is_empty() {
+        let name = name.clone();
+        let erased = engine.write(BatchOrder::Alone, async move |tx| erase::jobs(tx, &name, &jobs).await).await?;
+        let Some(postponed) = erased else { return Ok(false) };
+        jobs = postponed;
+        engine.return_needed_room().await;
+    }
+    Ok(true)
 }

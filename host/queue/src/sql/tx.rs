@@ -42,6 +42,10 @@ pub(crate) trait Tx {
     /// the caller must check them. Returns `None` if there is no index, or if it finds more than `limit` jobs.
     fn tagged<'a>(&'a self, tags: &'a Tags, limit: usize) -> LocalFuture<'a, Result<Option<Vec<JobRef>>>>;
 
+    /// Reserves room for deleting this many bytes, which SQLite overwrites through its log. Returns `false` if the
+    /// transaction has deleted enough, so that another must follow. Its first call always returns `true`.
+    fn reserve_for_deletion(&self, bytes: u64) -> Result<bool>;
+
     /// Runs `work`, but doesn't let it wait for other transactions. If `work` is blocked by a lock, its changes are
     /// undone and the result is still `Ok`.
     fn unless_blocked<'a>(&'a self, work: LocalFuture<'a, Result<()>>) -> LocalFuture<'a, Result<()>>;

@@ -82,12 +82,17 @@ impl SqliteStore {
     /// Gives some free pages back to the file system, if there are too many. Returns `true` if it did, in which case
     /// there may be more.
     async fn return_free_pages(&self) -> Result<bool, StoreError> {
-        let is_scarce = room::is_scarce(&self.files.sizes());
-        let is_needed = self.readers.read(move |db| vacuum::is_needed(db, is_scarce)).await?;
+        let returns_all = self.must_return_free_pages();
+        let is_needed = self.readers.read(move |db| vacuum::is_needed(db, returns_all)).await?;
         if is_needed {
             self.writer.write(BatchOrder::Last, (), |db, ()| vacuum::vacuum(db)).await?;
         }
         Ok(is_needed)
+    }
+
+    /// Returns whether no free page should stay in the file, because the log needs the room or they hold deleted data.
+    fn must_return_free_pages(&self) -> bool {
+        self.files.has_deleted_data() || room::is_scarce(&self.files.sizes())
     }
 
     /// Updates the statistics tables for a few milliseconds, and returns whether there is more to do. The writer
@@ -208,19 +213,40 @@ impl Engine for SqliteStore {
     async fn delete_jobs(
         &self,
         context: &WriteContext,
-        jobs: Vec<JobRef>,
+        mut jobs: Vec<JobRef>,
         from: Vec<Status>,
     ) -> Result<Deleted, StoreError> {
         let delete = |db: &Session<'_>, (jobs, from): &(Vec<JobRef>, Vec<Status>)| {
             let referrers = Referrers::find(db)?;
-            block_on(delete::many(db, jobs, from, async |jobs, deletion| {
-                Ok(prune::delete(db, &referrers, jobs, deletion)?)
-            }))
+            let mut postponed = Vec::new();
+            let deleted = block_on(delete::many(db, jobs, from, async |jobs, deletion| {
+                postponed = prune::delete(db, &referrers, jobs, deletion)?;
+                Ok(())
+            }))?;
+            Ok((deleted, postponed))
         };
-        let deleted = self.writer.write_for(context, BatchOrder::First, (jobs, from), delete).await?;
+        let mut sum = Deleted::default();
+        while !jobs.is_empty() {
+            let (deleted, postponed) =
+                self.writer.write_for(context, BatchOrder::First, (jobs, from.clone()), delete).await?;
+            sum.deleted += deleted.deleted;
+            sum.gone += deleted.gone;
+            sum.kept += deleted.kept - postponed.len();
+            sum.obstacles.extend(deleted.obstacles);
+            jobs = postponed;
+            self.return_needed_room().await;
+        }
+        Ok(sum)
+    }
+
+    async fn batches_to_change(&self, jobs: Vec<JobRef>) -> Result<Vec<Vec<JobRef>>, StoreError> {
+        let files = self.files.clone();
+        self.readers.read(move |db| room::batches(db, &jobs, &files)).await
+    }
+
+    async fn return_needed_room(&self) {
         // The jobs are gone even if this fails, and the next prune tries again.
-        while room::is_scarce(&self.files.sizes()) && self.return_free_pages().await.unwrap_or(false) {}
-        Ok(deleted)
+        while self.must_return_free_pages() && self.return_free_pages().await.unwrap_or(false) {}
     }
 
     async fn delete_old_jobs(&self, retention: RetentionByType, limit: usize) -> Result<Pruned, StoreError> {
@@ -230,6 +256,7 @@ impl Engine for SqliteStore {
         self.cleaner.set_prune(cursor);
         if pruned.deleted > 0 {
             self.cleaner.deleted();
+            self.return_needed_room().await;
         }
         if !pruned.more {
             self.delete_orphans().await?;

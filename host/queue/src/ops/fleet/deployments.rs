@@ -49,6 +49,9 @@ const INSERT: Sql = sql!(
     VALUES ($1, $2, $3, $now, $4, $5, $6, $7, $8, $9, $10)"#
 );
 
+const CODE_SIZE: Sql =
+    sql!(r#"{sqlite: SELECT coalesce(sum(octet_length(code)), 0) AS size FROM "jobs__deployments" WHERE type = $1}"#);
+
 /// Deletes the versions of the type `$1` up to the number `$2`.
 const DELETE: Sql = sql!(r#"DELETE FROM "jobs__deployments" WHERE type = $1 AND number <= $2"#);
 
@@ -91,6 +94,9 @@ pub(crate) async fn undeploy(tx: &dyn Tx, job_type: &JobType, newest: Digest) ->
     let Some(version) = versions.first().filter(|version| version.digest == newest) else { return Ok(false) };
 
     types::set_limits(tx, &[(job_type.clone(), TypeLimits::default())]).await?;
+    let size = tx.first(CODE_SIZE, &[job_type], |row| row.get("size")).await?;
+    // The versions are deleted together, whatever else this transaction has deleted.
+    tx.reserve_for_deletion(size.unwrap_or(0))?;
     tx.execute(DELETE, &[job_type, &version.number]).await?;
     versions::forget(tx, job_type).await?;
     changes::add_to_queue(tx, "undeployed", &[format!("type {job_type}")]).await?;

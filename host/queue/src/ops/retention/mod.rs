@@ -4,3 +4,4 @@ pub(crate) mod delete;
 pub(crate) mod deletion;
 pub(crate) mod lifetimes;
 pub(crate) mod old;
+pub(crate) mod room;

@@ -6,6 +6,7 @@
 use super::rows;
 use crate::ops::fleet::incidents;
 use crate::ops::lifecycle::{cancel, changes};
+use crate::ops::retention::room;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Cascade, JobRef, Status, TenantName};
 
@@ -21,12 +22,11 @@ macro_rules! delete_types {
 
 const SCHEDULES: Sql = delete_types!(r#""jobs__schedules""#);
 
-/// Deletes only a few versions, because each may hold megabytes of code.
-const DEPLOYMENTS: Sql = sql!(
-    r#"
-    DELETE FROM "jobs__deployments" WHERE (type, number) IN (
-        SELECT type, number FROM "jobs__deployments" WHERE type >= $1 AND type < $2 LIMIT 4)"#
+const FIRST_DEPLOYMENT: Sql = sql!(
+    r#"SELECT type, number, coalesce(octet_length(code), 0) AS size FROM "jobs__deployments" WHERE type >= $1 AND type < $2 LIMIT 1"#
 );
+
+const DELETE_DEPLOYMENT: Sql = sql!(r#"DELETE FROM "jobs__deployments" WHERE type = $1 AND number = $2"#);
 
 const LOCK_JOBS: Sql = sql!(
     r#"
@@ -36,7 +36,8 @@ const LOCK_JOBS: Sql = sql!(
 
 const DELETE_JOBS: Sql = sql!(r#"DELETE FROM "jobs" WHERE seq = ANY ($1)"#);
 
-const REST: [Sql; 6] = [
+const REST: [Sql; 7] = [
+    delete_types!(r#""jobs__stuck""#),
     delete_types!(r#""jobs__types""#),
     delete_types!(r#""jobs__lifetimes""#),
     delete_types!(r#""jobs__rates""#),
@@ -45,26 +46,39 @@ const REST: [Sql; 6] = [
     delete_types!(r#""jobs__plugins""#),
 ];
 
-/// Deletes the tenant's schedules, and some of its deployments. Returns whether more may be left.
+/// Deletes the tenant's schedules, and one version of a deployment, which may hold megabytes of code. Returns whether
+/// more may be left.
 pub(crate) async fn sources(tx: &dyn Tx, name: &TenantName) -> Result<bool> {
     if !tx.exists(IS_ERASING, &[name]).await? {
         return Ok(false);
     }
     let range = name.types().range();
     tx.execute(SCHEDULES, &[&range.start, &range.end]).await?;
-    Ok(tx.execute(DEPLOYMENTS, &[&range.start, &range.end]).await? > 0)
+    let read = |row: &dyn Row| Ok((row.get::<String>("type")?, row.get::<i64>("number")?, row.get("size")?));
+    let Some((job_type, number, size)) = tx.first(FIRST_DEPLOYMENT, &[&range.start, &range.end], read).await? else {
+        return Ok(false);
+    };
+    if tx.reserve_for_deletion(size)? {
+        tx.execute(DELETE_DEPLOYMENT, &[&job_type, &number]).await?;
+    }
+    Ok(true)
 }
 
-/// Deletes the tenant's jobs among `jobs`, even if they are running or other jobs depend on them. Returns `false` if
-/// the tenant isn't being erased.
-pub(crate) async fn jobs(tx: &dyn Tx, name: &TenantName, jobs: &[JobRef]) -> Result<bool> {
+/// Deletes the tenant's jobs among `jobs`, even if they are running or other jobs depend on them. Returns those that
+/// the transaction has no room for, or `None` if the tenant isn't being erased.
+pub(crate) async fn jobs(tx: &dyn Tx, name: &TenantName, jobs: &[JobRef]) -> Result<Option<Vec<JobRef>>> {
     if !tx.exists(IS_ERASING, &[name]).await? {
-        return Ok(false);
+        return Ok(None);
     }
     let range = name.types().range();
     let read = |row: &dyn Row| Ok((row.get::<JobRef>("seq")?, row.get::<Status>("status")?));
     let mut locked = Vec::new();
+    let mut postponed = Vec::new();
     for (job, status) in tx.all(LOCK_JOBS, &[&jobs, &range.start, &range.end], read).await? {
+        if !postponed.is_empty() || !room::make_for(tx, job).await? {
+            postponed.push(job);
+            continue;
+        }
         // Cancelling counts the running attempt in the tenant's usage.
         if status == Status::Running {
             cancel::many(tx, &[job], &[Status::Running], Cascade::Awaited).await?;
@@ -72,7 +86,7 @@ pub(crate) async fn jobs(tx: &dyn Tx, name: &TenantName, jobs: &[JobRef]) -> Res
         locked.push(job);
     }
     tx.execute_on(locked.len(), DELETE_JOBS, &[&locked]).await?;
-    Ok(true)
+    Ok(Some(postponed))
 }
 
 /// Deletes the other rows that mention the tenant's types, and the tenant itself.

@@ -21,6 +21,10 @@ impl Tx for Session {
         self.now()
     }
 
+    fn reserve_for_deletion(&self, _bytes: u64) -> Result<bool> {
+        Ok(true)
+    }
+
     fn is_remote(&self) -> bool {
         true
     }

@@ -1,5 +1,6 @@
 //! Connections, transactions, column decoding and errors.
 
+pub(crate) mod deletions;
 pub(crate) mod error;
 pub(crate) mod lock_wait;
 pub(crate) mod open;

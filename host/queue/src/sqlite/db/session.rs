@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use rusqlite::{CachedStatement, Connection, OptionalExtension, Params, Result, Row};
 
+use super::deletions::Deletions;
 use super::statement::Statement;
 use crate::model::stats::activity::Tally;
 use crate::model::value::table_name::TableName;
@@ -33,6 +34,8 @@ pub(crate) struct Session<'c> {
     author: RefCell<Arc<str>>,
     /// Where the round-robin over each type's groups continues. It is only a hint, and is lost with the connection.
     round_robin_positions: RefCell<HashMap<JobType, Cursor>>,
+    /// Whose changed parent a claim handled last. This is only a hint too.
+    last_parent_owner: RefCell<String>,
     /// Attempts that ended in this transaction and are not written to the activity table yet.
     tally: RefCell<Tally>,
     /// When the statistics in `jobs__activity` and `jobs__counted` are next brought up to date (the upkeep).
@@ -42,6 +45,7 @@ pub(crate) struct Session<'c> {
     /// The error message of each write in this batch that hit a `RAISE(ROLLBACK)`, keyed by the write's jobs.
     /// That aborts the whole transaction despite savepoints, so the next run of the batch skips these writes.
     pub(crate) rollbacks: RefCell<BTreeMap<Vec<JobRef>, String>>,
+    pub(crate) deletions: Deletions<'c>,
 }
 
 type Prepared<'c> = Rc<RefCell<CachedStatement<'c>>>;
@@ -66,10 +70,12 @@ impl<'c> Session<'c> {
             shared: RefCell::default(),
             author: RefCell::new(WriteContext::local().author.clone()),
             round_robin_positions: RefCell::default(),
+            last_parent_owner: RefCell::default(),
             tally: RefCell::default(),
             next_upkeep: Cell::new(now.after(Self::UPKEEP_INTERVAL)),
             is_isolating: Cell::new(false),
             rollbacks: RefCell::default(),
+            deletions: Deletions::default(),
         }
     }
 
@@ -115,6 +121,10 @@ impl<'c> Session<'c> {
 
     pub(crate) fn set_author(&self, author: Arc<str>) {
         self.author.replace(author);
+    }
+
+    pub(crate) fn last_parent_owner(&self) -> RefMut<'_, String> {
+        self.last_parent_owner.borrow_mut()
     }
 
     pub(crate) fn round_robin_position(&self, job_type: &JobType) -> Cursor {

@@ -33,6 +33,10 @@ impl Tx for Session<'_> {
         Box::pin(ready(self.run_shared(sql, params, on_row)))
     }
 
+    fn reserve_for_deletion(&self, bytes: u64) -> Result<bool> {
+        Ok(self.deletions.reserve(self.connection(), bytes)?)
+    }
+
     fn unless_blocked<'a>(&'a self, work: LocalFuture<'a, Result<()>>) -> LocalFuture<'a, Result<()>> {
         work
     }

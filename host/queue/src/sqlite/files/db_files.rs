@@ -9,6 +9,7 @@ use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytesize::ByteSize;
 use rusqlite::Connection;
@@ -20,6 +21,9 @@ use crate::{Storage, StoreError};
 
 /// A log with more bytes than this means that checkpoints can't keep up.
 const LARGE_LOG: u64 = 256 << 20;
+
+/// The bytes that a bulk change writes in one transaction if there is plenty of room, unless they belong to one job.
+pub(crate) const MAX_BATCH: u64 = 16 << 20;
 
 /// The offset of the first salt in the log's header. The salt is a number that changes whenever the log restarts. See
 /// <https://www.sqlite.org/fileformat2.html#wal_file_format>.
@@ -40,6 +44,8 @@ pub(crate) struct DbFiles {
     index: OpenedFile,
     /// Set by the first fatal error. Nothing is written after it.
     fatal: OnceLock<StoreError>,
+    /// Whether free pages may hold deleted data, because there was no room to overwrite it.
+    has_deleted_data: AtomicBool,
 }
 
 /// The resolved path of a file, and the identity that the file had when the database was opened.
@@ -68,7 +74,15 @@ impl DbFiles {
         let index = beside("-shm")?;
         let log_header = File::open(&log.path)?;
         let database = OpenedFile::of(database)?;
-        Ok(Self { named: named.to_owned(), database, log, log_header, index, fatal: OnceLock::new() })
+        Ok(Self {
+            named: named.to_owned(),
+            database,
+            log,
+            log_header,
+            index,
+            fatal: OnceLock::new(),
+            has_deleted_data: AtomicBool::new(false),
+        })
     }
 
     /// The database's path, with symbolic links resolved.
@@ -144,6 +158,22 @@ impl DbFiles {
         Storage { database: size(&self.database), log: size(&self.log), free, capacity, ..Storage::default() }
     }
 
+    /// Returns how many bytes a transaction can write to the log and still leave as much room for others. `size` is the
+    /// size of the database, including the pages that only the log has.
+    pub(crate) fn room_for_log(&self, size: u64) -> u64 {
+        let files = self.sizes();
+        // The log's own space is reused after a checkpoint, unless there is no room for one.
+        spare(size, &files).map_or(0, |spare| spare.max(files.log) / 2)
+    }
+
+    pub(crate) fn has_deleted_data(&self) -> bool {
+        self.has_deleted_data.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_has_deleted_data(&self, has_deleted_data: bool) {
+        self.has_deleted_data.store(has_deleted_data, Ordering::Relaxed);
+    }
+
     /// Returns a warning for the operator if the log is very large or the database has several hard links.
     pub(crate) fn warning(&self) -> Option<String> {
         let size = self.log.path.metadata().map_or(0, |log| log.len());
@@ -167,4 +197,15 @@ impl DbFiles {
 
 fn identity(file: &Metadata) -> Identity {
     (file.dev(), file.ino())
+}
+
+/// Returns the space that would be free after a checkpoint of a database of this `size`, or `None` if it wouldn't fit.
+pub(super) fn spare(size: u64, files: &Storage) -> Option<u64> {
+    let free = disk(files).map_or(u64::MAX, |(free, _)| free);
+    free.checked_sub(size.saturating_sub(files.database))
+}
+
+/// Returns the free space and the capacity of the disk. Some FUSE mounts report no size.
+pub(super) fn disk(files: &Storage) -> Option<(u64, u64)> {
+    Some((files.free?, files.capacity.filter(|capacity| *capacity > 0)?))
 }

@@ -5,12 +5,15 @@
 
 use rusqlite::Result;
 
-use super::db_files::DbFiles;
-use crate::Storage;
+use super::db_files::{DbFiles, MAX_BATCH, disk, spare};
 use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
+use crate::{JobRef, Storage};
 
 const SIZE: Sql = sql!("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size");
+
+const ROW_SIZE: Sql =
+    sql!(r#"SELECT octet_length(payload) + coalesce(octet_length(error), 0) FROM "jobs" WHERE seq = ?1"#);
 
 /// The space that is kept for the log, in bytes. A small disk keeps a sixteenth of its capacity instead.
 const MARGIN: u64 = 16 << 20;
@@ -49,13 +52,22 @@ pub(crate) fn is_scarce(files: &Storage) -> bool {
     disk(files).is_some_and(|(free, _)| free < 2 * MARGIN)
 }
 
-/// Returns the space that would be free after a checkpoint of a database of this `size`, or `None` if it wouldn't fit.
-fn spare(size: u64, files: &Storage) -> Option<u64> {
-    let free = disk(files).map_or(u64::MAX, |(free, _)| free);
-    free.checked_sub(size.saturating_sub(files.database))
-}
-
-/// Returns the free space and the capacity of the disk. Some FUSE mounts report no size.
-fn disk(files: &Storage) -> Option<(u64, u64)> {
-    Some((files.free?, files.capacity.filter(|capacity| *capacity > 0)?))
+/// Splits `jobs` into batches that each fit into the log. Changing a job's status rewrites its whole row, and overwrites
+/// the old one.
+pub(crate) fn batches(db: &Session<'_>, jobs: &[JobRef], files: &DbFiles) -> Result<Vec<Vec<JobRef>>> {
+    let room = files.room_for_log(size(db)?).min(MAX_BATCH);
+    let mut batches = Vec::new();
+    let mut batch = Vec::new();
+    let mut written = 0;
+    for &job in jobs {
+        let bytes = 2 * db.first(ROW_SIZE, [job.seq()], |row| row.get::<_, i64>(0))?.unwrap_or(0).unsigned_abs();
+        if written + bytes > room && !batch.is_empty() {
+            batches.push(std::mem::take(&mut batch));
+            written = 0;
+        }
+        batch.push(job);
+        written += bytes;
+    }
+    batches.push(batch);
+    Ok(batches)
 }

@@ -12,7 +12,7 @@ use super::foreign_keys::Referrers;
 use super::orphans::OrphanCursor;
 use crate::model::retention::PruneCursor;
 use crate::ops::retention::deletion::Deletion;
-use crate::ops::retention::old;
+use crate::ops::retention::{old, room};
 use crate::sql::{Sql, sql};
 use crate::sqlite::db::error;
 use crate::sqlite::db::session::Session;
@@ -53,11 +53,13 @@ pub(crate) fn prune(db: &Session<'_>, prune: &Prune) -> Result<(Pruned, PruneCur
             if deletion.deleted.len() >= prune.limit || (cursor != prune.from && started.elapsed() >= SLICE) {
                 break 'scan true;
             }
-            cursor.last = Some(row.position);
             if row.is_old {
                 let unneeded = block_on(deletion.prunable(db, &[row.position.1]))?;
-                delete(db, &referrers, &unneeded, &mut deletion)?;
+                if !delete(db, &referrers, &unneeded, &mut deletion)?.is_empty() {
+                    break 'scan true;
+                }
             }
+            cursor.last = Some(row.position);
         }
     };
     let pruned = Pruned { deleted: deletion.deleted.len(), more, obstacles: deletion.obstacles };
@@ -72,9 +74,15 @@ pub(crate) fn precheck(db: &Session<'_>, prune: &Prune) -> Result<Option<(Pruned
     if nothing { Ok(Some((Pruned::default(), PruneCursor::default()))) } else { Ok(None) }
 }
 
-/// Deletes jobs, except those that the application's tables or triggers protect.
-pub(crate) fn delete(db: &Session<'_>, referrers: &Referrers, jobs: &[JobRef], deletion: &mut Deletion) -> Result<()> {
-    for &job in jobs {
+/// Deletes jobs, except those that the application's tables or triggers protect. Returns the jobs that have to wait for
+/// another transaction, because this one has no room for them.
+pub(crate) fn delete(
+    db: &Session<'_>,
+    referrers: &Referrers,
+    jobs: &[JobRef],
+    deletion: &mut Deletion,
+) -> Result<Vec<JobRef>> {
+    for (index, &job) in jobs.iter().enumerate() {
         if let Some(table) = referrers.refer_to(db, job)? {
             deletion.referenced_by(table);
             continue;
@@ -83,6 +91,9 @@ pub(crate) fn delete(db: &Session<'_>, referrers: &Referrers, jobs: &[JobRef], d
             deletion.obstacles.insert(reason);
             continue;
         }
+        if !block_on(room::make_for(db, job))? {
+            return Ok(jobs[index..].to_vec());
+        }
         match db.execute(DELETE, [job.seq()]) {
             Ok(rows) => block_on(deletion.record(db, &[job], rows))?,
             Err(error) if db.connection().is_autocommit() => return Err(db.record_rollback(&[job], error)),
@@ -90,7 +101,7 @@ pub(crate) fn delete(db: &Session<'_>, referrers: &Referrers, jobs: &[JobRef], d
             Err(error) => return Err(error),
         }
     }
-    Ok(())
+    Ok(Vec::new())
 }
 
 /// What the store remembers from one call of `delete_old_jobs` to the next.

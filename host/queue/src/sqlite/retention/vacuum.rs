@@ -24,13 +24,13 @@ const KEPT: i64 = 1000;
 const INCREMENTAL: i64 = 2;
 
 /// Returns whether the file should be shrunk. Incremental vacuum must be enabled, and the free pages must add up to
-/// more than 4 MB and to more than a tenth of the file. If space `is_scarce`, none is kept, because the log can't use it.
-pub(crate) fn is_needed(db: &Session<'_>, is_scarce: bool) -> Result<bool> {
+/// more than 4 MB and to more than a tenth of the file. With `returns_all`, no page is kept.
+pub(crate) fn is_needed(db: &Session<'_>, returns_all: bool) -> Result<bool> {
     let is_needed = db.first(PAGES, [], |row| {
         let mode: i64 = row.get(0)?;
         let free_pages: i64 = row.get(1)?;
         let all_pages: i64 = row.get(2)?;
-        let kept = if is_scarce { 0 } else { KEPT.max(all_pages / 10) };
+        let kept = if returns_all { 0 } else { KEPT.max(all_pages / 10) };
         Ok(mode == INCREMENTAL && free_pages > kept)
     })?;
     Ok(is_needed == Some(true))
@@ -39,7 +39,11 @@ pub(crate) fn is_needed(db: &Session<'_>, is_scarce: bool) -> Result<bool> {
 /// Gives up to 200 free pages back to the file system.
 pub(crate) fn vacuum(db: &Session<'_>) -> Result<()> {
     // The pragma frees one page for each row that is read from it.
-    db.all(VACUUM, [], |_| Ok(())).map(drop)
+    db.all(VACUUM, [], |_| Ok(()))?;
+    if !is_needed(db, true)? {
+        db.deletions.note_no_free_pages();
+    }
+    Ok(())
 }
 
 /// Returns the size of the pages that are in use, including those that only the write-ahead log has so far.

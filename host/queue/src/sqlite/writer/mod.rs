@@ -28,6 +28,7 @@ use self::batch::{
 use self::checkpoint::Checkpointer;
 use self::maintenance::Maintenance;
 use self::pacer::Pacer;
+use super::db::deletions::Deletions;
 use super::db::lock_wait::{LockWait, LockWaitError};
 use super::db::session::Session;
 use super::dispatch::claim;
@@ -243,8 +244,10 @@ impl<'c> WriterLoop<'c> {
         files: &'c DbFiles,
         checkpointer: &'c Checkpointer,
     ) -> Self {
+        let mut session = Session::with_clock(connection, &options.table, options.clock.clone());
+        session.deletions = Deletions::of(files);
         Self {
-            session: Session::with_clock(connection, &options.table, options.clock.clone()),
+            session,
             inbox,
             lock_wait: LockWait::to_write(options.busy_timeout),
             shared,
@@ -406,6 +409,7 @@ impl<'c> WriterLoop<'c> {
         self.files.check()?;
         self.detect_external_commits()?;
         let before = room::size(&self.session)?;
+        self.session.deletions.reset(self.session.connection(), before)?;
         if run(&self.session, batch)? == Run::RolledBack {
             return Ok(Run::RolledBack);
         }

@@ -226,3 +226,16 @@ async fn an_erasure_that_another_caller_finishes_still_empties_the_log() {
     assert!(count(&file, "jobs") > 0, "the erasure has stopped between two batches");
     assert_eq!(file.path().with_extension("db-wal").metadata().unwrap().len(), 0);
 }
+
+#[test]
+async fn a_long_log_is_deleted_in_slices_before_its_job() {
+    let file = File::new();
+    let store = completed(&file, 2).await;
+    let lines = "INSERT INTO jobs__logs (seq, line, lease, attempt, time, source, message)
+                 WITH RECURSIVE n(i) AS (SELECT 10 UNION ALL SELECT i + 1 FROM n WHERE i < 5000)
+                 SELECT 1, i, 1, 1, 0, 'log', printf('%0500d', i) FROM n";
+    file.external().execute(lines, []).unwrap();
+    let first = store.prune(ALL.into(), 2).await.unwrap();
+    assert!(first.deleted == 0 && first.more, "{first:?}");
+    assert_eq!(prune_all(&*store).await.deleted, 2);
+}
