@@ -36,6 +36,7 @@ to other commands.
 Examples:
   jobq list --status dead          # jobs that failed permanently
   jobq list --status suspended     # jobs that wait, for example for a signal
+  jobq list --status stuck         # jobs whose history doesn't fit their code
   jobq list --status pending,failed --sort scheduled
   jobq list --type send_email --limit 5
   jobq list --tag customer=42 --since 2h
@@ -179,7 +180,7 @@ fn scan_limit_note(filter: &Filter) -> String {
     };
     let compared = grouped(MAX_COMPARED);
     format!(
-        "searched only the {which} {compared} jobs; narrow the search with `--status`, `--type` or `--since`{index}"
+        "searched only the {which} {compared} jobs; narrow the search with `--status`, `--since` or `--until`{index}"
     )
 }
 
@@ -216,18 +217,31 @@ async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) ->
     let job_types = with_deployments(store, jobs.iter().map(|job| &*job.job_type).collect(), settings).await?;
     output::print_coloured(&table(&jobs, ids, &waits, &running, &job_types, settings, store.now()))?;
 
-    if may_have_more && filter.compares_each() {
-        print_stderr("there may be more; raise `--limit` to list them");
-    } else if may_have_more {
-        let all = store.matching(filter.clone(), MAX_COUNTED + 1).await?;
-        // `may_have_more` can also be set if exactly `--limit` jobs match, so the note is printed only if more jobs
-        // were counted than listed.
-        if all > found {
-            let all = if all > MAX_COUNTED { format!("more than {}", grouped(MAX_COUNTED)) } else { grouped(all) };
-            print_stderr(format!("{} of {all} jobs; raise `--limit` to list more", grouped(found)));
+    if may_have_more {
+        match count(store, filter).await? {
+            None => print_stderr("there may be more; raise `--limit` to list them"),
+            // `may_have_more` is also set if exactly `--limit` jobs match.
+            Some(all) if all <= found => {}
+            Some(all) => {
+                let all = if all > MAX_COUNTED { format!("more than {}", grouped(MAX_COUNTED)) } else { grouped(all) };
+                print_stderr(format!("{} of {all} jobs; raise `--limit` to list more", grouped(found)));
+            }
         }
     }
     Ok(found)
+}
+
+/// Counts the matching jobs, up to one more than [`MAX_COUNTED`]. Returns `None` if that would take a long search.
+async fn count(store: &dyn Store, filter: &Filter) -> anyhow::Result<Option<usize>> {
+    if !filter.needs_search() {
+        return Ok(Some(store.matching(filter.clone(), MAX_COUNTED + 1).await?));
+    }
+    if filter.compares_each() {
+        return Ok(None);
+    }
+    let page = store.summaries(Filter { limit: MAX_COUNTED + 1, ..filter.clone() }).await?;
+    let is_complete = page.next.is_none() || page.jobs.len() > MAX_COUNTED;
+    Ok(if is_complete { Some(page.jobs.len()) } else { None })
 }
 
 /// Returns the ids to print. On a narrow terminal, UUIDs are cut to the shortest length at which each prefix still
@@ -313,7 +327,7 @@ fn table(
 pub(crate) fn attempts(job: &Job, job_types: &JobTypes) -> String {
     let count = job.attempts.saturating_add(u32::from(job.status == Status::Running));
     let latest = job.attempts.saturating_add(u32::from(!job.status.is_terminal()));
-    let limit = job_types.resolve(&job.job_type).options.policy.limit(job.max_attempts, latest);
+    let limit = job_types.resolve(&job.job_type).options.policy.last_attempt(job.max_attempts, job.forgiven, latest);
     format!("{count}/{limit}")
 }
 

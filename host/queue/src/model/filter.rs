@@ -97,6 +97,16 @@ impl Filter {
             || self.until.is_some()
     }
 
+    /// Returns whether a list has to search for the matching jobs, so that a page can be short without being the last.
+    pub fn needs_search(&self) -> bool {
+        self.compares_each() || self.compares_type()
+    }
+
+    /// Returns whether the filter has a type and may list finished jobs, which aren't indexed by type.
+    pub(crate) fn compares_type(&self) -> bool {
+        self.job_type.is_some() && self.stored_states().any(Status::is_terminal)
+    }
+
     /// Returns whether a job in this state can be listed. Unlike [`allows`](Self::allows), this takes the order into
     /// account, because some orders cover only finished or only waiting jobs.
     pub fn names(&self, status: Status) -> bool {
@@ -251,7 +261,7 @@ pub struct Page<T> {
     pub jobs: Vec<T>,
     /// [`Filter::after`] of the next page; `None` after the last one.
     pub next: Option<Position>,
-    /// How many jobs were [compared](Filter::compares_each) with the filter.
+    /// How many jobs were compared with a filter that [needs a search](Filter::needs_search).
     pub compared: usize,
 }
 

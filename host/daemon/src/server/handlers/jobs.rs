@@ -43,7 +43,7 @@ pub(crate) struct Jobs {
     jobs: Vec<ListedJob>,
     /// The `cursor` for the next page; `null` on the last page.
     next: Option<String>,
-    /// The number of jobs that this request scanned; 0 if the filter only uses status and type.
+    /// The number of jobs that this request scanned; 0 if the filter only uses status and type, or the token is limited.
     searched: usize,
     /// How far the search got before it timed out, as a value of the sort column; otherwise `null`.
     searched_to: Option<Instant>,
@@ -76,7 +76,10 @@ pub(crate) async fn list(
     let view = View::new(&app, &client);
     let filter = in_order(&view, &which, sort).await?;
     let filter = Filter { after, limit: limit.unwrap_or(DEFAULT_PAGE_SIZE), previews: true, ..filter };
-    Ok(Json(page(&view, filter).await?))
+    // The number includes jobs of other types, which a limited token must not learn about.
+    let shows_searched = filter.compares_each() && !client.is_limited();
+    let jobs = page(&view, filter).await?;
+    Ok(Json(if shows_searched { jobs } else { Jobs { searched: 0, ..jobs } }))
 }
 
 /// Converts the request's filter to the store's, sorted by `sort`. Without `sort`, jobs are sorted by when they
@@ -125,7 +128,7 @@ pub(crate) async fn count(
     parameters.end()?;
     let view = View::new(&app, &client);
     let filter = in_order(&view, &which, None).await?;
-    if !filter.compares_each() {
+    if !filter.needs_search() {
         let count = view.matching(&filter, COUNTED + 1).await?;
         return Ok(Json(Count { count: count.min(COUNTED), more: count > COUNTED }));
     }

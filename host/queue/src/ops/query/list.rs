@@ -1,7 +1,7 @@
 //! Lists jobs a page at a time. It first finds which rows are on the page, and then reads their columns.
 //!
-//! If a filter has conditions other than state and type, jobs are checked against it in order, in chunks, unless an
-//! index narrows them down to a few candidates.
+//! If no index has the jobs that match a filter, jobs are checked against it in order, in chunks, and a page covers only
+//! a bounded number of them.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -11,7 +11,7 @@ use super::search::Candidate;
 use super::{positions, search};
 use crate::liveness::started::StartNotes;
 use crate::model::page_size::{JOB_BYTES, fitting};
-use crate::ops::indexes::{ByStatus, by_status, has_type};
+use crate::ops::indexes::{ByStatus, by_status};
 use crate::sql::{Result, Row, Sql, Tx, column, sql};
 use crate::{Filter, Job, JobRef, JobSummary, Order, Page, Position, Status};
 
@@ -46,12 +46,6 @@ const SIZES: Sql = sql!(
 
 static WITH_STATUS: ByStatus = by_status!("SELECT seq", "LIMIT $3");
 
-const COUNT_OF_TYPE: Sql = sql!(
-    r#"SELECT count(*) AS count FROM (SELECT 1 FROM "jobs" {sqlite: NOT INDEXED} WHERE"#,
-    has_type!("$1"),
-    "LIMIT $2) AS first"
-);
-
 const COUNT: Sql = sql!(r#"SELECT count(*) AS count FROM (SELECT 1 FROM "jobs" LIMIT $1) AS first"#);
 
 /// Which columns of each job to read.
@@ -85,11 +79,12 @@ pub(crate) async fn summaries(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filt
 async fn page(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter, columns: Columns) -> Result<Page<Job>> {
     let candidates = search::candidates(tx, filter).await?.map(|candidates| in_order(filter, candidates));
     let mut page = Page { jobs: Vec::new(), next: None, compared: 0 };
-    let mut rest = filter.clone();
+    let job_type = if filter.compares_type() { None } else { filter.job_type.clone() };
+    let mut rest = Filter { job_type, ..filter.clone() };
     let started = Instant::now();
     let chunk_size = if filter.search.is_some() { SEARCH_CHUNK_SIZE } else { usize::MAX };
     loop {
-        rest.limit = if filter.compares_each() { CHUNK_SIZE } else { filter.limit.saturating_sub(page.jobs.len()) };
+        rest.limit = next_chunk_size(filter, &page);
         let positions = match &candidates {
             Some(candidates) => candidates.clone(),
             None => positions::next(tx, &rest).await?,
@@ -112,6 +107,19 @@ async fn page(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter, columns: Col
     }
 }
 
+/// Returns how many more jobs to read for `page`.
+fn next_chunk_size(filter: &Filter, page: &Page<Job>) -> usize {
+    let missing = filter.limit.saturating_sub(page.jobs.len());
+    if filter.compares_each() {
+        CHUNK_SIZE
+    } else if filter.compares_type() {
+        // A common type fills the page from the first few rows, so the chunks start small and double.
+        missing.max(page.compared).clamp(1, CHUNK_SIZE)
+    } else {
+        missing
+    }
+}
+
 /// Adds the jobs at `positions` that match the filter to `page`. Sets `page.next` if that fills the page.
 async fn fill(
     tx: &dyn Tx,
@@ -121,9 +129,10 @@ async fn fill(
     mut positions: Vec<Position>,
     page: &mut Page<Job>,
 ) -> Result<()> {
-    if filter.compares_each() {
+    if filter.needs_search() {
         page.compared += positions.len();
     }
+    search::retain_type(tx, filter, &mut positions).await?;
     search::retain_matching(tx, filter, &mut positions).await?;
     let max_chunk_size = if columns == Columns::Whole { WHOLE_CHUNK_SIZE } else { CHUNK_SIZE };
     for chunk in positions.chunks(filter.limit.clamp(1, max_chunk_size)) {
@@ -183,15 +192,11 @@ fn in_order(filter: &Filter, candidates: Vec<Candidate>) -> Vec<Position> {
 
 /// Counts the jobs that match the filter, up to `limit`.
 pub(crate) async fn count(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter, limit: usize) -> Result<usize> {
-    if filter.compares_each() {
+    if filter.needs_search() {
         return count_by_listing(tx, notes, filter, limit).await;
     }
     if filter.states.is_empty() && filter.order == Order::Created {
-        let count = match &filter.job_type {
-            Some(job_type) => tx.first(COUNT_OF_TYPE, &[job_type, &limit], |row| row.get("count")).await?,
-            None => tx.first(COUNT, &[&limit], |row| row.get("count")).await?,
-        };
-        return Ok(count.unwrap_or(0));
+        return Ok(tx.first(COUNT, &[&limit], |row| row.get("count")).await?.unwrap_or(0));
     }
     let mut found = 0;
     for (sql, status) in WITH_STATUS.of(&filter.stored_states().collect::<Vec<_>>()) {

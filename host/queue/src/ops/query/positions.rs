@@ -2,7 +2,7 @@
 //!
 //! A list in insertion order can usually fill its page from the newest rows of the table, so those are scanned first.
 //! If they aren't enough, the index for each wanted status is read. Without a status filter, the scan continues
-//! instead, and for a rare type it may cover the whole table.
+//! instead. The caller passes a type only with unfinished states, whose indexes have it.
 //!
 //! A list by finish time reads an index in order. A list by due time has to sort the entries of the waiting jobs'
 //! indexes.

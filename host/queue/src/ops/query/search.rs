@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::job_row::stopped_at_wait;
+use super::job_row::{stopped_at_wait, stuck_since};
 use crate::ops::indexes::has_type;
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, column, sql};
 use crate::{DigestPrefix, Filter, JobRef, JobTime, Position, Search, Status, Timestamp, Waiting};
@@ -33,7 +33,9 @@ const MATCHING: Sql = sql!(
       AND ($9::text IS NULL OR group_key = $9)
       AND ($10::text IS NULL OR substr(id, 1, length($10)) = $10)
       AND ($11::text IS NULL OR enqueued_by = $11)
-      AND ($12::text IS NULL OR $12 = CASE WHEN NOT blocked AND scheduled_at <= $now THEN 'due' WHEN "#,
+      AND ($12::text IS NULL OR $12 = CASE WHEN "#,
+    stuck_since!(),
+    " IS NOT NULL THEN 'stuck' WHEN NOT blocked AND scheduled_at <= $now THEN 'due' WHEN ",
     stopped_at_wait!(),
     "THEN 'suspended' WHEN blocked THEN 'blocked' ELSE 'scheduled' END)"
 );
@@ -73,11 +75,28 @@ const BY_KEY: Sql = sql!(
     SELECT seq FROM "jobs" WHERE next_key = $1"#
 );
 
+const DEAD_OF_TYPE: Sql = sql!(
+    r#"SELECT seq FROM "jobs" {sqlite: INDEXED BY "jobs__dead"} WHERE status = 'dead' AND"#,
+    has_type!("$1"),
+    "LIMIT $2"
+);
+
+const OF_TYPE: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE seq = ANY ($1) AND"#, has_type!("$2"));
+
 const CANDIDATES: Sql = sql!(
     r#"
     SELECT seq, status, completed_at, scheduled_at FROM "jobs" WHERE seq = ANY ($1) AND"#,
     has_type!("$2")
 );
+
+/// Keeps those of `positions` whose jobs have the filter's type, if that has to be compared.
+pub(super) async fn retain_type(tx: &dyn Tx, filter: &Filter, positions: &mut Vec<Position>) -> Result<()> {
+    if filter.compares_type() {
+        let matching = rows(tx, OF_TYPE, &[&column(positions, |position| position.job), &filter.job_type]).await?;
+        positions.retain(|position| matching.contains(&position.job));
+    }
+    Ok(())
+}
 
 /// Keeps those of `positions` whose jobs meet the filter's conditions other than status and type.
 pub(super) async fn retain_matching(tx: &dyn Tx, filter: &Filter, positions: &mut Vec<Position>) -> Result<()> {
@@ -133,7 +152,7 @@ pub(super) struct Candidate {
 }
 
 /// Returns a short list of jobs that includes every match of the filter. These are the jobs in `filter.among`, or those
-/// that an index finds for the filter's id, key, `enqueued_by` or tags. Jobs of the wrong type are left out. Returns
+/// that an index finds for the filter's id, key, `enqueued_by` or tags, or among the dead jobs of its type. Jobs of the wrong type are left out. Returns
 /// `None` if no index applies, or if each finds too many jobs.
 pub(super) async fn candidates(tx: &dyn Tx, filter: &Filter) -> Result<Option<Vec<Candidate>>> {
     let Some(jobs) = from_index(tx, filter).await? else { return Ok(None) };
@@ -164,6 +183,12 @@ async fn from_index(tx: &dyn Tx, filter: &Filter) -> Result<Option<Vec<JobRef>>>
     }
     if let Some(origin) = &filter.enqueued_by {
         let found = tx.all(BY_ORIGIN, &[origin, &limit], read).await?;
+        if found.len() < limit {
+            return Ok(Some(found));
+        }
+    }
+    if filter.job_type.is_some() && filter.states == [Status::Dead] {
+        let found = tx.all(DEAD_OF_TYPE, &[&filter.job_type, &limit], read).await?;
         if found.len() < limit {
             return Ok(Some(found));
         }

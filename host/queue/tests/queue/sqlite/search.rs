@@ -80,3 +80,26 @@ async fn an_index_finds_the_jobs_of_a_tag_and_exists_only_on_request() {
     assert_eq!(names().as_deref(), Some("jobs__tag_a.b"));
     assert!(store.summaries(filter).await.unwrap().compared > 10_000);
 }
+
+#[test]
+async fn a_page_of_a_rare_type_covers_a_bounded_number_of_jobs() {
+    let file = File::new();
+    let store = file.store();
+    let insert = "INSERT INTO jobs (type, status, completed_at)
+                  WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 30000)
+                  SELECT iif(i <= 2, 'rare', 'many'), iif(i = 1, 'dead', 'completed'), i FROM n";
+    file.external().execute(insert, []).unwrap();
+    let rare = Filter { job_type: Some("rare".into()), limit: 50, ..Filter::default() };
+    let completed = Filter { states: vec![Status::Completed], ..rare.clone() };
+
+    for (filter, matches) in
+        [(rare.clone(), 2), (completed.clone(), 1), (Filter { order: Order::Ended, ..completed }, 1)]
+    {
+        let first = store.summaries(filter.clone()).await.unwrap();
+        assert!(first.jobs.is_empty() && first.next.is_some(), "{first:?}");
+        let second = store.summaries(Filter { after: first.next, ..filter }).await.unwrap();
+        assert_eq!((second.jobs.len(), second.next), (matches, None));
+    }
+    let dead = store.summaries(Filter { states: vec![Status::Dead], ..rare }).await.unwrap();
+    assert_eq!((dead.jobs.len(), dead.compared), (1, 1));
+}

@@ -258,3 +258,13 @@ async fn a_filter_can_be_limited_to_given_jobs() {
     finds(&queue, Filter { key: Some("three".into()), states: vec![Status::Pending], ..filter }, &[]).await;
     finds(&queue, Filter { among: Some(Vec::new()), ..Filter::default() }, &[]).await;
 }
+
+#[test]
+async fn the_dead_jobs_of_one_type_are_listed() {
+    let queue = Queue::fresh();
+    let dead = queue.in_state_of_type("rare", Status::Dead).await;
+    queue.in_state(Status::Dead).await;
+    let filter = Filter { states: vec![Status::Dead], job_type: Some("rare".into()), ..Filter::default() };
+    let [listed] = queue.store.list(filter).await.unwrap().jobs.try_into().unwrap();
+    assert_eq!(listed.id, dead.id);
+}
