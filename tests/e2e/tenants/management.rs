@@ -101,9 +101,15 @@ fn suspension_stops_everything_and_loses_nothing() {
     }
     acme.deploy("acme.a", &returning("job.enqueue('acme.tick', {})"));
     let waiting = acme.enqueue(&json!({ "type": "acme.a", "in": "1h" }));
+    let cancelled = acme.enqueue(&json!({ "type": "acme.a", "in": "1h" }));
 
     served.root().expect(200, "PUT", "/v1/tenants/acme", &json!({ "suspended": true }));
-    acme.expect(200, "PATCH", &format!("/v1/jobs/{waiting}"), &json!({ "in": "0s" }));
+    acme.expect(200, "POST", &format!("/v1/jobs/{cancelled}/cancel"), &json!({}));
+    served
+        .project
+        .sql()
+        .execute(&format!("UPDATE jobs SET scheduled_at = created_at WHERE id = '{waiting}'"), [])
+        .unwrap();
     for caller in [&acme, &served.root()] {
         for (method, path, body) in [
             ("POST", "/v1/jobs", json!({ "type": "acme.a" })),
@@ -112,12 +118,25 @@ fn suspension_stops_everything_and_loses_nothing() {
             ("POST", "/v1/types/acme.a/restore", json!({ "version": 1 })),
             ("PUT", "/v1/schedules/acme.more", often("acme.a")),
             ("POST", "/v1/schedules/acme.tick/run", Value::Null),
+            ("POST", "/v1/signals", json!({ "id": waiting, "name": "go" })),
+            ("PATCH", &format!("/v1/jobs/{waiting}"), json!({ "payload": 1 })),
+            ("POST", &format!("/v1/jobs/{cancelled}/retry"), json!({})),
+            ("POST", "/v1/jobs/retry", json!({ "filter": { "type": "acme.*" } })),
         ] {
             caller.send(method, path, &body).refusal(409, "suspended", &["`acme` is suspended"]);
         }
     }
-    served.project.assert_exit(&["enqueue", "acme.a"], 4, "`acme` is suspended");
-    served.project.assert_exit(&["schedule", "run", "acme.tick"], 4, "`acme` is suspended");
+    acme.send("POST", "/v1/jobs/retry", &json!({ "all": true })).problem(409, "suspended");
+    acme.expect(204, "DELETE", &format!("/v1/jobs/{cancelled}"), &Value::Null);
+    for command in [
+        &["enqueue", "acme.a"][..],
+        &["schedule", "run", "acme.tick"],
+        &["signal", &waiting, "go"],
+        &["edit", &waiting, "--priority", "0"],
+        &["retry", "--type", "acme.a"],
+    ] {
+        served.project.assert_exit(command, 4, "`acme` is suspended");
+    }
 
     // The other tenant's schedule shows that time passes.
     let await_ticks = |ticks: i64| {

@@ -8,7 +8,7 @@ use crate::server::client::{Response, Served, token};
 
 /// Returns the settings. `plan` continues the table `[plans.free]`.
 pub(super) fn settings(plan: &str) -> String {
-    let root = token("root", "'deploy', 'enqueue', 'read', 'operate'");
+    let root = token("root", "'deploy', 'enqueue', 'read', 'operate', 'signal'");
     format!("[defaults]\nmax_attempts = 1\n{root}[plans.free]\n{plan}\n")
 }
 

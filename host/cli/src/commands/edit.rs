@@ -1,5 +1,6 @@
 //! `jobq edit`: updates a waiting job.
 
+use jobq_daemon::api::addition::Addition;
 use jobq_daemon::api::jobs::edit::EditFields;
 use jobq_daemon::api::jobs::job;
 use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
@@ -66,11 +67,14 @@ impl Args {
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let settings = context.settings_of_types()?;
+    context.read_tenants(&settings);
     let store = context.open(&settings, OpenMode::Existing)?;
     let payload = args.payload.as_ref().map(|text| read_payload(text, settings.queue.max_payload)).transpose()?;
     context.block_on(async {
         let id = job_id(&*store, &args.id).await?;
-        args.fields().apply(&*store, WriteContext::local(), &id, payload, &settings).await?;
+        let addition = Addition::to_job(&*store, &id, payload.as_ref().map_or(0, String::len)).await?;
+        let write = addition.admit(&*store, WriteContext::local(), &settings).await?;
+        args.fields().apply(&*store, &write, &id, payload, &settings).await?;
         if context.format() == Format::Table {
             print_stderr(format!("edited job {id}"));
         } else {

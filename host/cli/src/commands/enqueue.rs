@@ -8,10 +8,10 @@ use std::time::Duration;
 use anyhow::Context as _;
 use jobq_config::Settings;
 use jobq_daemon::api::RequestError;
+use jobq_daemon::api::addition::Addition;
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::fleet::known_types::require_known;
-use jobq_daemon::api::jobs::authorize::{authorize_all, owners};
-use jobq_daemon::api::jobs::disk_reserve;
+use jobq_daemon::api::jobs::authorize::authorize_all;
 use jobq_daemon::api::jobs::new_job::{EnqueuedObject, JobFields, ManyJobs};
 use jobq_queue::{Enqueued, JobType, NewJob, OpenMode, Priority, Quota, Store, TraceParent, WriteContext};
 use jobq_sandbox::plugins::PluginTypes;
@@ -158,12 +158,11 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
         job.after = fields.find_parents(&*store).await?;
         let jobs = vec![job];
         authorize_all(&Caller::CommandLine, &jobs, &*store, &settings).await.map_err(RequestError::from)?;
-        disk_reserve::measure_and_check(&*store, &jobs, &settings).await?;
+        let write = Addition::of(&jobs).admit(&*store, WriteContext::local(), &settings).await?;
         if args.wait.is_some() {
             enqueue_wait::note_newer_file(&*store, &job_type, &settings).await?;
         }
-        let tenants = owners([job_type.as_str()], &settings);
-        let results = store.enqueue(&WriteContext::local().requiring(tenants), jobs).await?;
+        let results = store.enqueue(&write, jobs).await?;
         let result = results.into_iter().next().context("the store returned no result")?;
         match (&result, &key) {
             (Enqueued::Duplicate(id), Some(key)) => {
@@ -298,9 +297,8 @@ fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> any
     let store = open(settings, context)?;
     let results = context.block_on(async {
         authorize_all(&Caller::CommandLine, &jobs, &*store, settings).await.map_err(RequestError::from)?;
-        disk_reserve::measure_and_check(&*store, &jobs, settings).await?;
-        let tenants = owners(jobs.iter().map(|job| job.job_type.as_str()), settings);
-        Ok(store.enqueue(&WriteContext::local().requiring(tenants), jobs).await?)
+        let write = Addition::of(&jobs).admit(&*store, WriteContext::local(), settings).await?;
+        Ok(store.enqueue(&write, jobs).await?)
     })?;
 
     let duplicates = results.iter().filter(|result| matches!(result, Enqueued::Duplicate(_))).count();

@@ -1,16 +1,18 @@
 //! Job selection for `retry`, `cancel` and `delete`, by id or by filter. Jobs are changed in batches, with one
 //! transaction per batch.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jobq_config::Settings;
 use jobq_daemon::api::RequestError;
+use jobq_daemon::api::addition::Addition;
 use jobq_daemon::api::fleet::known_types::unknown_type;
 use jobq_daemon::api::jobs::change::{BATCH, Change, ChangedJob, DryRun, OperationWords, Queue, retry_together, words};
 use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
 use jobq_daemon::api::jobs::recovery::kept_failure;
 use jobq_daemon::api::jobs::selection::Selection;
-use jobq_queue::{DropSteps, Filter, Id, JobRef, JobTime, OpenMode, Selected, Status, Store, WriteContext};
+use jobq_queue::{DropSteps, Filter, Id, JobRef, JobTime, OpenMode, Selected, Status, Store, StoreError, WriteContext};
 use tokio::task::JoinSet;
 
 use crate::args::filter::{FilterArgs, State};
@@ -57,9 +59,18 @@ impl Selector {
         } else {
             context.open(&settings, OpenMode::Existing)?
         };
-        let queue = Queue { store, context: WriteContext::local().clone() };
+        let is_addition = matches!(change, Change::Retry(_)) && !self.dry_run;
+        if is_addition {
+            context.read_tenants(&settings);
+        }
 
         context.block_on(async {
+            let write = if is_addition {
+                self.addition(&*store).await?.admit(&*store, WriteContext::local(), &settings).await?
+            } else {
+                WriteContext::local().clone()
+            };
+            let queue = Queue { store, context: write };
             match selection {
                 None if self.dry_run => dry_run_by_id(operation, &self.ids, &queue, context).await,
                 None => {
@@ -75,6 +86,17 @@ impl Selector {
                 }
             }
         })
+    }
+
+    /// Describes a retry of the selected jobs. An id that names no job is reported later.
+    async fn addition(&self, store: &dyn Store) -> Result<Addition, StoreError> {
+        let mut types = BTreeSet::from_iter(self.filter.job_type.clone());
+        for typed in &self.ids {
+            if let Ok(id) = job_id(store, typed).await {
+                types.extend(Addition::to_job(store, &id, 0).await?.types);
+            }
+        }
+        Ok(Addition { types, bytes: 0 })
     }
 
     fn selection(&self, operation: &OperationWords) -> Result<Filter, Failure> {

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use hyper::Method;
 use jobq_config::Settings;
+use jobq_daemon::api::addition::Addition;
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::format::when;
-use jobq_daemon::api::jobs::authorize::owners;
 use jobq_daemon::api::jobs::new_job::EnqueuedObject;
 use jobq_daemon::api::new_schedule::ScheduleFields;
 use jobq_daemon::api::schedules::{ScheduleObject, find, run_now};
@@ -236,8 +236,8 @@ fn enqueue_now(name: &str, settings: &Settings, context: &Context) -> anyhow::Re
     let store = context.open(settings, OpenMode::Existing)?;
     let result = context.block_on(async {
         let schedule = find(&*store, name, settings).await?;
-        let tenants = owners([schedule.spec.job_type.as_str()], settings);
-        Ok(run_now(&*store, &WriteContext::local().requiring(tenants), name, settings).await?)
+        let write = Addition::of_schedule(&schedule.spec).admit(&*store, WriteContext::local(), settings).await?;
+        Ok(run_now(&*store, &write, name, settings).await?)
     })?;
     if let Enqueued::Duplicate(id) = &result {
         print_stderr(format!("`{name}` must not overlap, and job {id} is unfinished; nothing was added"));

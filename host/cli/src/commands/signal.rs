@@ -1,5 +1,6 @@
 //! `jobq signal`: sends a signal to a job.
 
+use jobq_daemon::api::addition::Addition;
 use jobq_daemon::api::jobs::lookup::job_id;
 use jobq_daemon::api::jobs::signal::{self, SentSignal};
 use jobq_queue::{Id, JobType, Key, OpenMode, Recipient, WriteContext};
@@ -72,13 +73,19 @@ impl Args {
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let (recipient, name, value) = args.parts()?;
     let signal = read_signal(name, value)?;
-    let store = context.open(&context.queue_settings()?, OpenMode::Existing)?;
+    let settings = context.queue_settings()?;
+    context.read_tenants(&settings);
+    let store = context.open(&settings, OpenMode::Existing)?;
     let sent = context.block_on(async {
         let recipient = match recipient {
             Recipient::Id(typed) => Recipient::Id(job_id(&*store, &typed).await?),
             by_key @ Recipient::Key(..) => by_key,
         };
-        Ok(signal::send(&*store, WriteContext::local(), recipient, signal).await?.map_err(|refusal| refusal.failure)?)
+        let write = Addition::of_signal(&*store, &recipient, &signal)
+            .await?
+            .admit(&*store, WriteContext::local(), &settings)
+            .await?;
+        Ok(signal::send(&*store, &write, recipient, signal).await?.map_err(|refusal| refusal.failure)?)
     })?;
     match context.format() {
         Format::Table => print_stderr(describe(&sent)),

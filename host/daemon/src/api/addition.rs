@@ -1,37 +1,102 @@
-//! Refuses new jobs before they fill the disk of a SQLite database, which needs room even to delete jobs.
+//! The check that every client's write passes if it adds data or work to the queue.
+//!
+//! Those are the writes that enqueue, edit, retry or signal a job, deploy a type, or set or run a schedule. Writes that
+//! only stop work or free room, such as pausing, cancelling and deleting, are never refused.
+
+use std::collections::BTreeSet;
 
 use bytesize::ByteSize;
 use jobq_config::Settings;
-use jobq_queue::{NewJob, Store};
+use jobq_queue::{Id, Inspector, NewJob, Recipient, ScheduleSpec, Signal, Store, StoreError, WriteContext};
 use jobq_worker::authorization::{Denial, DiskSpace};
 
-use crate::api::{Failure, RequestError};
+use super::jobs::authorize::owners;
+use super::{Failure, RequestError};
 
-/// Checks that the database would still have room for `disk_reserve` after `jobs` have been added. Passes if the
-/// database's disk is unknown, as on PostgreSQL.
-pub(crate) fn check(disk: Option<DiskSpace>, jobs: &[NewJob], settings: &Settings) -> Result<(), Denial> {
-    let Some(disk) = disk else { return Ok(()) };
-    let reserve = settings.worker.job_types.defaults().limits.disk_reserve.bytes(disk.total);
-    // A job is written twice: to the write-ahead log, and from there to the database.
-    let needed: u64 = jobs.iter().map(|job| 2 * job.payload.as_str().len() as u64).sum();
-    if disk.free < reserve.saturating_add(needed) {
-        return Err(Denial::DiskReserve {
-            free: ByteSize::b(disk.free).to_string(),
-            reserve: ByteSize::b(reserve).to_string(),
-        });
-    }
-    Ok(())
+/// What a write adds to the queue.
+#[derive(Clone, Debug, Default)]
+pub struct Addition {
+    /// The job types or patterns that it adds to.
+    pub types: BTreeSet<String>,
+    /// The size of its payloads, values or code.
+    pub bytes: usize,
 }
 
-/// Measures the database's disk, and checks that it has room for `jobs` above `disk_reserve`.
-///
-/// # Errors
-///
-/// Fails if it hasn't, or if the store fails.
-pub async fn measure_and_check(store: &dyn Store, jobs: &[NewJob], settings: &Settings) -> Result<(), RequestError> {
-    if settings.queue.database.file().is_none() {
-        return Ok(());
+impl Addition {
+    /// Describes a write that adds `bytes` to one job type.
+    pub fn to(job_type: &str, bytes: usize) -> Self {
+        Self { types: BTreeSet::from([job_type.to_owned()]), bytes }
     }
-    let disk = DiskSpace::of(&store.storage().await?);
-    Ok(check(disk, jobs, settings).map_err(Failure::from)?)
+
+    /// Describes a write that enqueues `jobs`.
+    pub fn of(jobs: &[NewJob]) -> Self {
+        let types: BTreeSet<&str> = jobs.iter().map(|job| job.job_type.as_str()).collect();
+        let bytes = jobs.iter().map(|job| job.payload.as_str().len()).sum();
+        Self { types: types.into_iter().map(str::to_owned).collect(), bytes }
+    }
+
+    /// Describes a write that sets or runs a schedule.
+    pub fn of_schedule(spec: &ScheduleSpec) -> Self {
+        Self::to(&spec.job_type, spec.payload.len())
+    }
+
+    /// Describes a write that adds `bytes` to the job `id`. If there is no such job, the write itself reports that.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the store does.
+    pub async fn to_job(store: &dyn Inspector, id: &Id, bytes: usize) -> Result<Self, StoreError> {
+        let types = store.find(id).await?.map(|job| job.job_type).into_iter().collect();
+        Ok(Self { types, bytes })
+    }
+
+    /// Describes a write that sends `signal`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the store does.
+    pub async fn of_signal(store: &dyn Inspector, recipient: &Recipient, signal: &Signal) -> Result<Self, StoreError> {
+        let bytes = signal.value().len();
+        match recipient {
+            Recipient::Id(id) => Self::to_job(store, id, bytes).await,
+            Recipient::Key(job_type, _) => Ok(Self::to(job_type.as_str(), bytes)),
+        }
+    }
+
+    /// Checks the write, and returns `context` with the tenants that it requires.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a type's tenant is suspended, if the write would leave less than `disk_reserve` free on the disk of a
+    /// SQLite database, or if the store fails.
+    pub async fn admit(
+        &self,
+        store: &dyn Store,
+        context: &WriteContext,
+        settings: &Settings,
+    ) -> Result<WriteContext, RequestError> {
+        let disk = match settings.queue.database.file() {
+            Some(_) => DiskSpace::of(&store.storage().await?),
+            None => None,
+        };
+        self.check(disk, settings).map_err(Failure::from)?;
+        Ok(context.requiring(owners(self.types.iter().map(String::as_str), settings)))
+    }
+
+    /// Checks that no type's tenant is suspended, and that `disk` would still have room for `disk_reserve`.
+    pub(crate) fn check(&self, disk: Option<DiskSpace>, settings: &Settings) -> Result<(), Denial> {
+        if let Some(suspension) = self.types.iter().find_map(|job_type| settings.resolve(job_type).suspension()) {
+            return Err(Denial::Suspended(suspension));
+        }
+        let Some(disk) = disk else { return Ok(()) };
+        let reserve = settings.worker.job_types.defaults().limits.disk_reserve.bytes(disk.total);
+        // Data is written twice: to the write-ahead log, and from there to the database.
+        if disk.free < reserve.saturating_add(2 * self.bytes as u64) {
+            return Err(Denial::DiskReserve {
+                free: ByteSize::b(disk.free).to_string(),
+                reserve: ByteSize::b(reserve).to_string(),
+            });
+        }
+        Ok(())
+    }
 }

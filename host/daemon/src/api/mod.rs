@@ -4,6 +4,7 @@
 //! and [`jobs::job`] for a response. User errors are reported as a [`Failure`]. The JSON formats are documented in
 //! `docs/reference/json.md`.
 
+pub mod addition;
 pub mod deployments;
 mod failure;
 pub mod fleet;

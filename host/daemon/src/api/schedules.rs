@@ -11,8 +11,6 @@ use serde::Serialize;
 
 use super::format::cell::cell;
 use super::format::instant::Instant;
-use super::jobs::authorize::refuse_suspended;
-use super::jobs::disk_reserve;
 use super::{Code, Failure, RequestError};
 
 /// The number of upcoming occurrences to show.
@@ -150,10 +148,8 @@ pub async fn run_now(
     let schedule = find(store, name, settings).await?;
     let plan = Plan::of(&schedule.spec)
         .map_err(|error| Failure::new(Code::Conflict, format!("schedule `{name}` cannot be used: {error}")))?;
-    refuse_suspended(plan.job_type().as_str(), settings).map_err(Failure::from)?;
     let priority = settings.resolve(plan.job_type().as_str()).options.priority;
     let jobs = vec![plan.job(Due::In(Duration::ZERO), priority)];
-    disk_reserve::measure_and_check(store, &jobs, settings).await?;
     let result = store.enqueue(context, jobs).await?.pop();
     Ok(result.ok_or(StoreError::Closed)?)
 }

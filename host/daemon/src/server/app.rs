@@ -6,6 +6,7 @@ use jobq_config::Settings;
 use jobq_hosting::{Loader, TenantAdmin};
 use jobq_queue::{Counts, Overview, Status, Store, StoreError, TenantName, TypePattern, WriteContext};
 use jobq_sandbox::plugins::Registry;
+use jobq_worker::authorization::Denial;
 use jobq_worker::{Backlog, DeploymentGate, ExternalWorkers, Failures, Health};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -15,6 +16,7 @@ use super::change_notifier::ChangeNotifier;
 use super::feed::Feed;
 use super::limits::capacity::Capacity;
 use super::limits::unsent::Unsent;
+use crate::api::addition::Addition;
 use crate::api::jobs::authorize::owners;
 use crate::api::jobs::change::Queue;
 use crate::api::jobs::dead_groups::DeadGroups;
@@ -140,6 +142,14 @@ impl App {
     /// Returns the tenants of the queue, under the current settings.
     pub(super) fn tenants(&self) -> TenantAdmin<'_> {
         TenantAdmin { store: &*self.store, reads: &*self.reads, settings: self.settings(), plugins: &self.plugins }
+    }
+
+    /// Checks a client's `addition`, and returns the tenants that its write requires.
+    pub(super) async fn admit(&self, token: Option<&str>, addition: &Addition) -> Result<Vec<TenantName>, Denial> {
+        let settings = self.settings();
+        let disk = if settings.queue.database.file().is_some() { self.gate.disk().await } else { None };
+        addition.check(disk, &settings)?;
+        Ok(self.tenants_of(token, addition.types.iter().map(String::as_str)))
     }
 
     /// Returns the tenants that a write for these job types [requires](jobq_queue::WriteContext). `token` is the name

@@ -21,6 +21,16 @@ pub enum DraftCode {
     },
 }
 
+impl DraftCode {
+    /// Returns the bytes of new code.
+    pub fn size(&self) -> usize {
+        match self {
+            Self::Keep(_) => 0,
+            Self::Given { bytes, .. } => bytes.len(),
+        }
+    }
+}
+
 /// The code of a new version. Code that is kept is read from the database only if it is needed.
 pub(super) struct Code<'a> {
     pub(super) extension: &'a str,

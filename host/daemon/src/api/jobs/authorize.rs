@@ -57,14 +57,6 @@ pub async fn authorize_all(
     Ok(())
 }
 
-/// Fails if `job_type` belongs to a tenant that is suspended.
-pub(crate) fn refuse_suspended(job_type: &str, settings: &Settings) -> Result<(), Denial> {
-    match settings.resolve(job_type).suspension() {
-        Some(suspension) => Err(Denial::Suspended(suspension)),
-        None => Ok(()),
-    }
-}
-
 impl From<Denial> for Failure {
     fn from(denial: Denial) -> Self {
         let code = match denial {

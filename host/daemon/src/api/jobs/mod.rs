@@ -4,7 +4,6 @@ pub mod authorize;
 pub mod bulk;
 pub mod change;
 pub mod dead_groups;
-pub mod disk_reserve;
 pub mod edit;
 mod error_pattern;
 pub mod job;

@@ -7,12 +7,13 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::NoContent;
-use jobq_queue::{Cascade, DropSteps, JobTime, Payload, Selected};
+use jobq_queue::{Cascade, DropSteps, Filter, JobTime, Payload, Selected, TypeSet};
 use jobq_worker::authorization::{Caller, check_ceiling};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
+use crate::api::addition::Addition;
 use crate::api::jobs::change;
 use crate::api::jobs::change::{CANCEL, Change, ChangedJob, ChangedJobs, DELETE, DryRun, RETRY, words};
 use crate::api::jobs::edit::EditFields;
@@ -134,7 +135,9 @@ pub(crate) async fn edit(
         )?;
     }
     let payload = fields.payload.as_ref().map(|raw| raw.get().to_owned());
-    fields.apply(&*app.store, &author.to_change(), &id, payload, &app.settings()).await?;
+    let addition = Addition::to_job(&*app.reads, &id, payload.as_ref().map_or(0, String::len)).await?;
+    let context = author.to_add(&app, &client, &addition).await?;
+    fields.apply(&*app.store, &context, &id, payload, &app.settings()).await?;
     let job = app.store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
     Ok(IfReadable::new(&client, Job::new(&job, app.store.now())))
 }
@@ -170,8 +173,10 @@ pub(crate) async fn retry(
     let max_payload = app.settings().queue.max_payload;
     let payload = options.payload.map(|raw| Payload::parse(raw.get().to_owned(), max_payload)).transpose();
     let payload = payload.map_err(|error| Problem::bad_request(error.to_string()))?;
+    let bytes = payload.as_ref().map_or(0, |payload| payload.as_str().len());
+    let context = author.to_add(&app, &client, &Addition::to_job(&*app.reads, &id, bytes).await?).await?;
     let _room = readmit_one(&app, &client, &id).await?;
-    let was = change::retry(&app.queue(author.to_change()), &id, steps, payload, client.may_read()).await?;
+    let was = change::retry(&app.queue(context), &id, steps, payload, client.may_read()).await?;
     app.dead.forget();
     Ok(Json(ChangedJob::new(&id, was, RETRY.now)))
 }
@@ -257,8 +262,19 @@ async fn many(
     if body.dry_run {
         return Ok(Json(Changed::from(&selected)));
     }
+    let context =
+        if is_retry { author.to_add(app, client, &retry_of(client, &filter)).await? } else { author.to_change() };
     let _rooms = if is_retry { readmit_all(app, client, &filter).await? } else { Vec::new() };
-    let sum = change.many(&app.queue(author.to_change()), &selected.jobs, &filter.states, |_| ()).await?;
+    let sum = change.many(&app.queue(context), &selected.jobs, &filter.states, |_| ()).await?;
     app.dead.forget();
     Ok(Json(Changed::Done(change.object(&sum))))
+}
+
+/// Describes a retry of the jobs that match `filter`. It adds to the types that the filter or the token names.
+fn retry_of(client: &Client, filter: &Filter) -> Addition {
+    let types = match &filter.job_type {
+        Some(job_type) => vec![job_type.clone()],
+        None => client.types().into_iter().flat_map(TypeSet::iter).map(ToString::to_string).collect(),
+    };
+    Addition { types: types.into_iter().collect(), bytes: 0 }
 }

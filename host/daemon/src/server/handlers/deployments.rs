@@ -15,6 +15,7 @@ use jobq_worker::authorization::Denial;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::api::addition::Addition;
 use crate::api::deployments::{DeploymentFields, DeploymentObject, VersionObject};
 use crate::server::app::App;
 use crate::server::problem::Problem;
@@ -170,11 +171,11 @@ async fn store(
     draft: &Draft,
     precondition: &Precondition,
     is_dry_run: bool,
-) -> Result<Outcome, DeployError> {
+) -> Result<Outcome, Problem> {
     // The type's tenant may have just signed up, or changed its plan, through another daemon.
     app.tenants().refresh().await?;
-    let tenants = app.tenants_of(client.name(), [job_type.as_str()]);
-    app.deployments.deploy(&author.to_add(tenants), job_type, draft, precondition, is_dry_run).await
+    let context = author.to_add(app, client, &Addition::to(job_type.as_str(), draft.code.size())).await?;
+    Ok(app.deployments.deploy(&context, job_type, draft, precondition, is_dry_run).await?)
 }
 
 /// Returns the type that a request wants to change.

@@ -9,8 +9,8 @@ use jobq_queue::{JobType, Schedule};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::api::addition::Addition;
 use crate::api::fleet::daemons;
-use crate::api::jobs::authorize::refuse_suspended;
 use crate::api::jobs::link::JobLink;
 use crate::api::jobs::new_job::EnqueuedObject;
 use crate::api::new_schedule::{self, ScheduleFields};
@@ -84,9 +84,8 @@ pub(crate) async fn put(
     check_name(&client, &name)?;
     client.check_type(&fields.r#type)?;
     let settings = app.settings();
-    let tenants = app.tenants_of(client.name(), [fields.r#type.as_str()]);
-    refuse_suspended(&fields.r#type, &settings)?;
     let spec = fields.spec(&name, &settings)?;
+    let context = author.to_add(&app, &client, &Addition::of_schedule(&spec)).await?;
     let job_type = JobType::parse(&spec.job_type).map_err(|error| Problem::bad_request(error.to_string()))?;
     if !app.gate.is_known(&job_type).await? {
         return Err(
@@ -100,7 +99,6 @@ pub(crate) async fn put(
         return Ok(Created { is_new: false, object: ScheduleObject::new(schedule, app.store.now()) });
     }
 
-    let context = author.to_add(tenants);
     let is_new = new_schedule::put(&*app.store, &context, spec, client.types().cloned(), &settings).await?;
     let schedule = app.store.schedule(&name).await?;
     let schedule =
@@ -130,11 +128,9 @@ pub(crate) async fn run(
 ) -> Result<Json<EnqueuedObject>, Problem> {
     require_visible(&app, &client, &name).await?;
     let schedule = find(&*app.store, &name, &app.settings()).await?;
-    let job_type = schedule.spec.job_type.as_str();
-    let tenants = app.tenants_of(client.name(), [job_type]);
-    refuse_suspended(job_type, &app.settings())?;
-    let _room = app.gate.reserve(job_type, 1).await?;
-    let result = run_now(&*app.store, &author.to_add(tenants), &name, &app.settings()).await?;
+    let context = author.to_add(&app, &client, &Addition::of_schedule(&schedule.spec)).await?;
+    let _room = app.gate.reserve(&schedule.spec.job_type, 1).await?;
+    let result = run_now(&*app.store, &context, &name, &app.settings()).await?;
     Ok(Json(EnqueuedObject::from(&result)))
 }
 

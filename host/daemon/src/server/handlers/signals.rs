@@ -10,6 +10,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use super::work::json_text;
+use crate::api::addition::Addition;
 use crate::api::jobs::new_job::{deserialize_some, usage};
 use crate::api::jobs::signal::{self, SentSignal};
 use crate::server::app::App;
@@ -57,6 +58,7 @@ pub(crate) async fn send(
         }
         _ => return Err(Problem::bad_request("expected either `id`, or both `type` and `key`")),
     };
-    let sent = signal::send(&*app.store, &author.to_change(), recipient, signal).await?;
+    let context = author.to_add(&app, &client, &Addition::of_signal(&*app.reads, &recipient, &signal).await?).await?;
+    let sent = signal::send(&*app.store, &context, recipient, signal).await?;
     Ok(Json(sent?))
 }

@@ -113,7 +113,7 @@ pub(crate) async fn pause(
     let reason = options.reason.map(|reason| check_reason(&reason)).transpose()?;
     let length = options.for_ms.map(|millis| Duration::from_millis(millis).min(MAX_DELAY));
     let tenants = app.tenants_of(client.name(), [job_type.as_str()]);
-    let pause = app.store.pause(&author.to_add(tenants), scope.clone(), length, reason).await?;
+    let pause = app.store.pause(&author.requiring(tenants), scope.clone(), length, reason).await?;
     Ok(Json(PauseObject::of(&scope, &pause)))
 }
 

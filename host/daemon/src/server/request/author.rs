@@ -10,6 +10,8 @@ use jobq_queue::{TenantName, WriteContext};
 use super::access::Client;
 use super::guard::FETCH_SITE;
 use super::lock_timeout::LockDeadline;
+use crate::api::addition::Addition;
+use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::transport::peer::Peer;
 
@@ -38,14 +40,24 @@ impl<S: Sync> FromRequestParts<S> for Author {
 }
 
 impl Author {
-    /// Returns the context of a write that adds jobs, a deployment, a schedule or a pause to the types of `tenants`.
-    pub(crate) fn to_add(&self, tenants: Vec<TenantName>) -> WriteContext {
+    /// Checks a client's write that adds something to the queue, and returns its context.
+    pub(crate) async fn to_add(
+        &self,
+        app: &App,
+        client: &Client,
+        addition: &Addition,
+    ) -> Result<WriteContext, Problem> {
+        Ok(self.requiring(app.admit(client.name(), addition).await?))
+    }
+
+    /// Returns the context of a write that stores something for the types of `tenants`.
+    pub(crate) fn requiring(&self, tenants: Vec<TenantName>) -> WriteContext {
         WriteContext { author: self.name.clone(), required_tenants: tenants, lock_deadline: self.lock_deadline }
     }
 
-    /// Returns the context of a write that changes or deletes what is already stored. It requires no tenant, because an
-    /// erasure deletes those rows whether it comes before or after the write.
+    /// Returns the context of a write that stops work, deletes something or belongs to an attempt. It requires no tenant,
+    /// because an erasure deletes those rows whether it comes before or after the write.
     pub(crate) fn to_change(&self) -> WriteContext {
-        self.to_add(Vec::new())
+        self.requiring(Vec::new())
     }
 }

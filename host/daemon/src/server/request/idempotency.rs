@@ -49,7 +49,7 @@ pub(crate) async fn enqueue(
         // `_room` keeps the jobs' reservation until they have been written.
         Ok(Admitted { jobs, room: _room, tenants }) => {
             let lock_deadline = lock_timeout.and_then(|timeout| Instant::now().checked_add(timeout));
-            let context = WriteContext { lock_deadline, ..author.to_add(tenants) };
+            let context = WriteContext { lock_deadline, ..author.requiring(tenants) };
             match write(app, &context, key, jobs).await {
                 Err(StoreError::Busy) if lock_timeout.is_some() => {
                     replay(app, key).await?.ok_or_else(Problem::database_locked)?

@@ -8,9 +8,9 @@ use jobq_worker::authorization::{Caller, Denial};
 use jobq_worker::{GateError, Room};
 
 use crate::api::Failure;
+use crate::api::addition::Addition;
 use crate::api::jobs::authorize::{AuthorizeError, authorize_all};
 use crate::api::jobs::bulk::BulkError;
-use crate::api::jobs::disk_reserve;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 
@@ -27,12 +27,12 @@ pub(crate) struct Admitted {
 /// Authorises `jobs`, and reserves room for them in the queue.
 pub(crate) async fn admit(app: &App, caller: &Caller, jobs: Vec<NewJob>) -> Result<Admitted, Problem> {
     let settings = app.settings();
-    let token = if let Caller::Client(token) = caller { Some(token.name.as_str()) } else { None };
-    let tenants = app.tenants_of(token, jobs.iter().map(|job| job.job_type.as_str()));
     authorize_all(caller, &jobs, &*app.reads, &settings).await?;
-    if matches!(caller, Caller::Client(_)) && settings.queue.database.file().is_some() {
-        disk_reserve::check(app.gate.disk().await, &jobs, &settings)?;
-    }
+    let tenants = match caller {
+        Caller::Client(token) => app.admit(Some(&token.name), &Addition::of(&jobs)).await?,
+        // An attempt's follow-ups are accepted and wait, because refusing them would fail the attempt.
+        _ => app.tenants_of(None, jobs.iter().map(|job| job.job_type.as_str())),
+    };
     let mut room = Vec::new();
     if caller.rights().is_bound_by_max_pending
         && let Some(limit) = settings.server.max_pending
