@@ -22,7 +22,7 @@ mod store;
 mod sys;
 
 pub use self::model::attempt::{AttemptFailure, AttemptPage, AttemptRecord, AttemptWrite, Progress, Receipt};
-pub use self::model::claim::{Claim, Claimed, Claims, Exhausted, Want};
+pub use self::model::claim::{Claim, Claimed, Claims, Exhausted, Resumed, Want};
 pub use self::model::daemon::{Daemon, DaemonRequests, ExternalWorker, PluginReport, PluginSource, PluginState};
 pub use self::model::deployment::{Deployed, DeployedVersion, Deployment, DeploymentSpec, NewDeployment, PatternQuota};
 pub use self::model::external_worker::{ExternalAttempt, ExternalName};
@@ -73,7 +73,7 @@ pub use self::open::{Backend, OpenError, check_tables, open};
 pub use self::policy::crash::{Crash, Suspect};
 pub use self::policy::dependency::{DependencyState, Relative, Relatives};
 pub use self::policy::limits::{Quota, Rate, TypeLimits};
-pub use self::policy::retry::{Backoff, Next, OutcomePolicy, RetryPolicy, Tries, limit_after_retry, snooze_delay};
+pub use self::policy::retry::{Backoff, Next, OutcomePolicy, RetryPolicy, Tries, snooze_delay};
 pub use self::policy::state::{CancelledBy, Event, Outcome, Status};
 pub use self::policy::suspicion::Crashes;
 pub use self::policy::turns::{Turn, Turns};

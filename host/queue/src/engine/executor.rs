@@ -1,17 +1,18 @@
 //! [`Executor`] for both databases.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use async_trait::async_trait;
 
 use super::backend::{BatchOrder, Engine};
-use crate::ops::lifecycle::{end_attempt, expire, heartbeat, lease_state, running, steps, waits};
+use crate::ops::lifecycle::{aliases, end_attempt, expire, heartbeat, lease_state, running, steps, stuck, waits};
 use crate::ops::set_aside;
 use crate::sql::Tx;
 use crate::{
-    AttemptFailure, AttemptWrite, Claim, Claims, CrashRecorder, Executor, ExternalAttempt, Lease, LeaseState, LongPoll,
-    NewJob, Progress, Receipt, StaleLease, StepBegin, StepFail, StepFinish, StepWait, StepWrite, StoreError,
-    StoredStep, WaitReply, WorkerName, WriteContext,
+    AttemptFailure, AttemptWrite, Claim, Claims, CrashRecorder, Executor, ExternalAttempt, Id, JobRef, JobType, Lease,
+    LeaseState, LongPoll, NewJob, Progress, Receipt, StaleLease, StepBegin, StepFail, StepFinish, StepWait, StepWrite,
+    StoreError, StoredStep, WaitReply, WorkerName, WriteContext,
 };
 
 #[async_trait]
@@ -85,6 +86,25 @@ impl<E: Engine> Executor for E {
         self.write_for(context, BatchOrder::Row(step.lease.job), async move |tx| steps::fail(tx, &step).await).await
     }
 
+    async fn store_patch(&self, context: &WriteContext, marker: StepBegin) -> Result<StepWrite, StoreError> {
+        let order = BatchOrder::Row(marker.lease.job);
+        self.write_for(context, order, async move |tx| steps::store_patch(tx, &marker).await).await
+    }
+
+    async fn drop_patches(
+        &self,
+        context: &WriteContext,
+        lease: Lease,
+        markers: Vec<String>,
+    ) -> Result<StepWrite, StoreError> {
+        let order = BatchOrder::Row(lease.job);
+        self.write_for(context, order, async move |tx| steps::drop_patches(tx, &lease, &markers).await).await
+    }
+
+    async fn aliases(&self, job: JobRef) -> Result<HashMap<Id, Id>, StoreError> {
+        self.read(async move |tx| aliases::holders(tx, job).await).await
+    }
+
     async fn wait(&self, context: &WriteContext, wait: StepWait) -> Result<WaitReply, StoreError> {
         self.write_for(context, BatchOrder::First, async move |tx| waits::wait(tx, &wait).await).await
     }
@@ -124,6 +144,15 @@ impl<E: Engine> Executor for E {
     ) -> Result<AttemptWrite, StoreError> {
         let order = BatchOrder::Row(receipt.lease.job);
         self.write_for(context, order, async move |tx| end_attempt::snooze(tx, &receipt, delay).await).await
+    }
+
+    async fn continue_later(&self, context: &WriteContext, receipt: Receipt) -> Result<AttemptWrite, StoreError> {
+        let order = BatchOrder::Row(receipt.lease.job);
+        self.write_for(context, order, async move |tx| end_attempt::continue_later(tx, &receipt).await).await
+    }
+
+    async fn wake_stuck(&self, types: Vec<JobType>) -> Result<(), StoreError> {
+        self.write(BatchOrder::First, async move |tx| stuck::wake(tx, &Vec::from_iter(&types)).await).await
     }
 
     async fn requeue(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError> {

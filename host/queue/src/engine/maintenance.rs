@@ -109,7 +109,7 @@ impl<E: Engine> Maintenance for E {
     }
 
     async fn record_backlog(&self, backlog: Vec<TypeOverview>) -> Result<(), StoreError> {
-        self.write(BatchOrder::Last, async move |tx| {
+        self.write_unnoticed(async move |tx: &dyn Tx| {
             tx.tally().record_backlog(&backlog, tx.now());
             Ok(())
         })

@@ -54,7 +54,7 @@ pub struct Receipt {
     pub lease: Lease,
     /// The type of the job.
     pub job_type: JobType,
-    /// When the job was due.
+    /// Since when the job had been waiting for this attempt, usually its due time.
     pub scheduled_at: Timestamp,
     /// The attempt number, starting at 1.
     pub attempt: u32,
@@ -72,6 +72,8 @@ pub struct Receipt {
     pub lines: Vec<LogLine>,
     /// Whether the job has steps that are deleted when the job completes.
     pub drops_steps: bool,
+    /// Whether the job was [stuck](crate::Waiting::Stuck) before this attempt.
+    pub was_stuck: bool,
     /// The length of the group hold that begins if the attempt failed. No job of the group starts during a hold.
     pub group_hold: Option<Duration>,
     /// The trace that the job continues, for the log.
@@ -84,7 +86,7 @@ impl Receipt {
         Self {
             lease: job.lease.clone(),
             job_type: job.job_type.clone(),
-            scheduled_at: job.scheduled_at,
+            scheduled_at: job.resumed.continued_at.unwrap_or(job.scheduled_at),
             attempt: job.attempt,
             duration,
             fuel: None,
@@ -93,6 +95,7 @@ impl Receipt {
             digest: None,
             lines: Vec::new(),
             drops_steps: false,
+            was_stuck: job.resumed.stuck_since.is_some(),
             group_hold: None,
             trace_parent: job.trace_parent.clone(),
         }

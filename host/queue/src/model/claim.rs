@@ -25,6 +25,9 @@ pub struct Claim {
     pub rules: Arc<RulesByType>,
     /// The worker, for the `worker` column.
     pub worker: WorkerName,
+    /// How many changes of the queue the worker has noticed. While this stays the same, a claim relies on what earlier
+    /// ones have learned about throttled groups.
+    pub changes: u64,
 }
 
 /// A job type that a worker can serve, and how many jobs of that type it wants.
@@ -120,6 +123,8 @@ pub struct Claimed {
     pub claimed_at: Timestamp,
     /// Whether earlier attempts have stored steps.
     pub has_steps: bool,
+    /// What those attempts mean for this one.
+    pub resumed: Resumed,
     /// The deadline for starting the job's first attempt. If `None`, the setting of its type applies.
     pub start_by: Option<Timestamp>,
     /// Whether an earlier attempt has started.
@@ -128,6 +133,18 @@ pub struct Claimed {
     pub trace_parent: Option<TraceParent>,
     /// The number of worker crashes that have interrupted the job.
     pub crashes: Crashes,
+}
+
+/// What the earlier attempts of a workflow mean for its running one. The default describes a job without steps.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Resumed {
+    /// How many attempts are [forgiven](crate::Job::forgiven).
+    pub forgiven: u32,
+    /// Since when the job has been [stuck](crate::Waiting::Stuck), if it was before this attempt.
+    pub stuck_since: Option<Timestamp>,
+    /// When the previous attempt ended, if this one continues it. The job has waited only since then, although it has
+    /// kept its due time.
+    pub continued_at: Option<Timestamp>,
 }
 
 impl Claimed {

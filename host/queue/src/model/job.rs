@@ -30,6 +30,11 @@ pub struct Job {
     pub priority: Priority,
     /// The number of attempts that count towards the job's limit.
     pub attempts: u32,
+    /// How many of those attempts came before the one in which a step or a wait last ended. They don't count against the
+    /// limit, so that a long workflow survives an occasional failure.
+    pub forgiven: u32,
+    /// Since when the job has been [stuck](Waiting::Stuck), if it is.
+    pub stuck_since: Option<Timestamp>,
     /// The number of worker crashes that have interrupted the job.
     pub crashes: Crashes,
     /// The job's own attempt limit, which overrides its type's.
@@ -87,6 +92,8 @@ impl Job {
     pub fn waiting(&self, now: Timestamp) -> Option<Waiting> {
         if !self.status.is_waiting() {
             None
+        } else if self.stuck_since.is_some() {
+            Some(Waiting::Stuck)
         } else if !self.blocked && self.scheduled_at <= now {
             Some(Waiting::Due)
         } else if self.stopped_at_wait {
@@ -101,7 +108,7 @@ impl Job {
     /// Returns the word that users see for the job's state at `now`: its status, or `suspended`.
     pub fn status_name(&self, now: Timestamp) -> &'static str {
         match self.waiting(now) {
-            Some(waiting @ Waiting::Suspended) => waiting.as_str(),
+            Some(waiting @ (Waiting::Suspended | Waiting::Stuck)) => waiting.as_str(),
             _ => self.status.as_str(),
         }
     }
@@ -154,11 +161,13 @@ pub enum Waiting {
     Blocked,
     /// The job's handler waits for a signal, other jobs, the end of a sleep or the next try of a step.
     Suspended,
+    /// The code that last tried to run the job doesn't fit its history. The job is `failed`, and keeps being retried.
+    Stuck,
 }
 
 impl Waiting {
     /// All variants.
-    pub const ALL: [Self; 4] = [Self::Due, Self::Scheduled, Self::Blocked, Self::Suspended];
+    pub const ALL: [Self; 5] = [Self::Due, Self::Scheduled, Self::Blocked, Self::Suspended, Self::Stuck];
 
     /// Returns the name in lowercase.
     pub const fn as_str(self) -> &'static str {
@@ -167,6 +176,7 @@ impl Waiting {
             Self::Scheduled => "scheduled",
             Self::Blocked => "blocked",
             Self::Suspended => "suspended",
+            Self::Stuck => "stuck",
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::{AttemptRules, Id, JobType, Outcome, Tags, Timestamp, TraceParent};
+use crate::{AttemptRules, Id, JobType, Outcome, Resumed, Tags, Timestamp, TraceParent};
 
 /// The state of the attempt that a lease belongs to.
 #[derive(Clone, Debug, PartialEq)]
@@ -37,6 +37,8 @@ pub struct HeldJob {
     pub rules: AttemptRules,
     /// Whether earlier attempts have stored steps.
     pub has_steps: bool,
+    /// What those attempts mean for this one.
+    pub resumed: Resumed,
     /// The job's group.
     pub group: Option<String>,
     /// The job's tags.

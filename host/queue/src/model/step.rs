@@ -9,7 +9,7 @@ use crate::{Digest, Id, Lease, NewJob, Timestamp, WaitKind};
 pub struct StepRecord {
     /// The step's name, unique within the job.
     pub name: String,
-    /// The step that contains this one. An empty name means that a replay needn't reach this step.
+    /// The step that contains this one. It is empty for the marker of a patch that jobq 0.3.0 has stored.
     pub parent: Option<String>,
     /// The number of tries that have begun, except those that snoozed or that a manual retry has reset.
     pub begun: u32,
@@ -63,6 +63,12 @@ impl StepRecord {
     /// Returns whether this is a sleep, or a wait for a signal or for jobs.
     pub const fn is_wait(&self) -> bool {
         !matches!(self.wait, None | Some(WaitKind::Backoff))
+    }
+
+    /// Returns whether this is the marker of a patch, which records that the job takes the new branch of a change. It is
+    /// a step that has a value without having had a try.
+    pub const fn is_patch(&self) -> bool {
+        self.begun == 0 && self.wait.is_none() && self.is_settled()
     }
 
     /// Returns whether this is a step whose failure is final, or a wait that found a job dead or cancelled.

@@ -71,7 +71,7 @@ impl Lost {
     /// Returns `None` if the attempt must count, because even a first lost attempt would make the job dead. That is how
     /// `max_attempts = 1` and `dead_on = ["lost"]` keep a lost attempt from being repeated.
     pub fn spare(&self, now: Timestamp) -> Option<Verdict> {
-        let first_try = Tries { attempt: 1, max_attempts: self.max_attempts, earlier: &[], warm: false };
+        let first_try = Tries { attempt: 1, forgiven: 0, max_attempts: self.max_attempts, earlier: &[], warm: false };
         if self.rules.of_type.retry.after_failure(Outcome::Lost, first_try, None, 0.0) == Next::Dead {
             return None;
         }
@@ -97,6 +97,7 @@ impl Lost {
             digest: None,
             lines: Vec::new(),
             drops_steps: false,
+            was_stuck: false,
             group_hold: None,
             trace_parent: None,
         })

@@ -11,6 +11,7 @@ pub mod rerun;
 pub mod retry;
 pub mod round_robin;
 pub(crate) mod state;
+pub mod stuck;
 pub(crate) mod suspicion;
 pub(crate) mod turns;
 pub mod wait;

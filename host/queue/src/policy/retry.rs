@@ -51,7 +51,8 @@ pub fn snooze_delay(asked: Duration) -> Duration {
 /// How a job type retries.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RetryPolicy {
-    /// The maximum number of attempts, unless the job has its own limit. At least 1; default 3.
+    /// The maximum number of attempts since the job last finished a step, unless the job has its own limit. At least 1;
+    /// default 3.
     pub max_attempts: u32,
     /// Delay between attempts.
     pub backoff: Backoff,
@@ -72,7 +73,7 @@ impl Default for RetryPolicy {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct OutcomePolicy {
     /// The number of such attempts that makes a job dead, even if its type allows more. If `None`, only the type's
-    /// limit applies.
+    /// limit applies. It has the same exception as [`RetryPolicy::dead_on`].
     pub max_attempts: Option<u32>,
     /// The backoff after such an attempt. If `None`, the type's backoff applies.
     pub backoff: Option<Backoff>,
@@ -88,9 +89,11 @@ impl OutcomePolicy {
 pub struct Tries<'a> {
     /// The attempt number, starting at 1.
     pub attempt: u32,
+    /// How many attempts are [forgiven](crate::Job::forgiven).
+    pub forgiven: u32,
     /// The job's own limit of attempts.
     pub max_attempts: Option<u32>,
-    /// How earlier attempts ended. Matters only to a policy with [`RetryPolicy::by_outcome`].
+    /// How the earlier attempts that aren't forgiven ended. Matters only to a policy with [`RetryPolicy::by_outcome`].
     pub earlier: &'a [Outcome],
     /// Whether the attempt is known to have run in an instance that another job had used.
     pub warm: bool,
@@ -146,39 +149,32 @@ impl RetryPolicy {
     /// Decides what happens after an attempt fails with `outcome`. `asked` is a delay that the handler requested, which
     /// replaces the backoff.
     pub fn after_failure(&self, outcome: Outcome, tries: Tries<'_>, asked: Option<Duration>, chance: f64) -> Next {
-        let outcome_policy = self.by_outcome.get(&outcome).copied().unwrap_or_default();
-        let count_with_outcome = tries.count_with_outcome(outcome);
-        let is_at_job_limit = tries.attempt == self.limit(tries.max_attempts, tries.attempt);
-        let is_at_outcome_limit = outcome_policy.max_attempts.is_some_and(|max| count_with_outcome >= max);
+        let outcome_limit = self.by_outcome.get(&outcome).and_then(|policy| policy.max_attempts);
+        let is_at_outcome_limit = outcome_limit.is_some_and(|max| tries.count_with_outcome(outcome) >= max);
+        let is_final_outcome = is_at_outcome_limit || self.dead_on.contains(&outcome);
         // Data from earlier jobs occupies memory, and collecting it uses fuel. A retry gets a fresh instance.
         let may_fit_when_fresh = tries.warm && matches!(outcome, Outcome::OutOfMemory | Outcome::OutOfFuel);
-        let is_final = self.dead_on.contains(&outcome) && !may_fit_when_fresh;
-        if is_at_job_limit || is_at_outcome_limit || is_final {
+        let is_last = tries.attempt == self.last_attempt(tries.max_attempts, tries.forgiven, tries.attempt);
+        if is_last || (is_final_outcome && !may_fit_when_fresh) {
             return Next::Dead;
         }
-
-        let delay = if let Some(asked) = asked {
-            asked
-        } else if let Some(backoff) = outcome_policy.backoff {
-            backoff.delay(count_with_outcome, chance)
-        } else {
-            self.backoff.delay(tries.attempt, chance)
-        };
-        Next::Retry(delay)
+        Next::Retry(asked.unwrap_or_else(|| self.delay(outcome, tries, chance)))
     }
 
-    /// Returns how many attempts a job has, as seen from the one numbered `attempt`: its `own` limit, or else the
-    /// type's. A manual retry can start an attempt beyond the limit, which is then the last.
-    pub fn limit(&self, own: Option<u32>, attempt: u32) -> u32 {
-        own.unwrap_or(self.max_attempts).max(attempt)
+    /// Returns the backoff after an attempt that has failed with `outcome`.
+    pub fn delay(&self, outcome: Outcome, tries: Tries<'_>, chance: f64) -> Duration {
+        match self.by_outcome.get(&outcome).and_then(|policy| policy.backoff) {
+            Some(backoff) => backoff.delay(tries.count_with_outcome(outcome), chance),
+            None => self.backoff.delay(tries.attempt.saturating_sub(tries.forgiven), chance),
+        }
     }
-}
 
-/// Returns a job's `own` limit of attempts after a manual retry, which allows at least one more than it has used.
-///
-/// A job without a limit of its own gets none, so that its type's limit continues to apply.
-pub fn limit_after_retry(own: Option<u32>, attempts: u32) -> Option<u32> {
-    own.map(|limit| limit.max(attempts.saturating_add(1)))
+    /// Returns the number of a job's last attempt, as seen from the one numbered `attempt`. The job has its `own` limit,
+    /// or else the type's, in addition to the attempts that are `forgiven`. A manual retry can start an attempt beyond
+    /// the limit, which is then the last.
+    pub fn last_attempt(&self, own: Option<u32>, forgiven: u32, attempt: u32) -> u32 {
+        own.unwrap_or(self.max_attempts).saturating_add(forgiven).max(attempt)
+    }
 }
 
 /// Why an attempt is lost.
@@ -208,7 +204,7 @@ mod tests {
     use super::*;
 
     fn tries(attempt: u32, max: u32, earlier: &[Outcome]) -> Tries<'_> {
-        Tries { attempt, max_attempts: Some(max), earlier, warm: false }
+        Tries { attempt, forgiven: 0, max_attempts: Some(max), earlier, warm: false }
     }
 
     #[test]

@@ -84,6 +84,8 @@ impl fmt::Display for Status {
 pub enum CancelledBy {
     /// A request through the CLI, the HTTP API or the library.
     Operator,
+    /// The cancellation of a job that had enqueued it or was waiting for it. Retrying that job revives it.
+    Cascade,
     /// A parent that is dead, cancelled or deleted. Retrying that parent revives the job.
     Parent,
     /// The job's start deadline, which passed before its first attempt.
@@ -95,10 +97,16 @@ pub enum CancelledBy {
 }
 
 impl CancelledBy {
+    /// Returns whether retrying another job may revive the job. Cancelling it on request prevents that.
+    pub const fn is_revivable(self) -> bool {
+        matches!(self, Self::Cascade | Self::Parent)
+    }
+
     /// Returns the name that is stored in the database.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Operator => "operator",
+            Self::Cascade => "cascade",
             Self::Parent => "parent",
             Self::Expiry => "expiry",
             Self::Replacement => "replacement",
@@ -108,7 +116,7 @@ impl CancelledBy {
 
     /// Parses the name that is stored in the database.
     pub fn parse(word: &str) -> Option<Self> {
-        [Self::Operator, Self::Parent, Self::Expiry, Self::Replacement, Self::Queue]
+        [Self::Operator, Self::Cascade, Self::Parent, Self::Expiry, Self::Replacement, Self::Queue]
             .into_iter()
             .find(|cause| cause.as_str() == word)
     }
@@ -127,7 +135,7 @@ pub enum Event {
     FailPermanently,
     /// The job's handler asked to be called again later.
     Snooze,
-    /// A worker that is shutting down returns the job to the queue.
+    /// A worker returns the job to its place in the queue, because of a shutdown or to continue it in a new attempt.
     Requeue,
     /// An external worker finds that a handler has broken a rule, just after the worker has suspended its job.
     Abort,
@@ -175,11 +183,15 @@ pub enum Outcome {
     Snoozed,
     /// The daemon shut down or crashed, and the job was returned to the queue.
     Requeued,
+    /// The workflow continues in a new attempt, before a limit or a shutdown can interrupt a step.
+    Continued,
+    /// The handler doesn't fit the history that another version has written. The attempt doesn't count.
+    Stuck,
 }
 
 impl Outcome {
     /// Every outcome.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 12] = [
         Self::Completed,
         Self::Failed,
         Self::Trapped,
@@ -190,6 +202,8 @@ impl Outcome {
         Self::Lost,
         Self::Snoozed,
         Self::Requeued,
+        Self::Continued,
+        Self::Stuck,
     ];
 
     /// Returns the name that is stored in the database.
@@ -205,6 +219,8 @@ impl Outcome {
             Self::Lost => "lost",
             Self::Snoozed => "snoozed",
             Self::Requeued => "requeued",
+            Self::Continued => "continued",
+            Self::Stuck => "stuck",
         }
     }
 

@@ -179,6 +179,8 @@ pub enum Relation {
     Holder,
     /// The waiting job was enqueued to run after this job. Reading its result requires a grant.
     Dependency,
+    /// This job was a child or a holder, but someone else has replaced or deleted it. The wait reports it as cancelled.
+    Gone,
     /// The waiting job may not wait for this job.
     Unrelated,
 }
@@ -210,6 +212,23 @@ pub struct Candidate {
     pub relation: Relation,
     /// Whether this job can't finish before the waiting job does, so that the wait would form a cycle.
     pub is_dependent: bool,
+}
+
+impl Candidate {
+    /// The error that a wait reports for a job that is [gone](Relation::Gone).
+    pub const GONE: &str = "it was replaced by its unique key, or deleted";
+
+    /// Returns the candidate that stands for a job that is [gone](Relation::Gone).
+    pub const fn gone() -> Self {
+        Self {
+            job_type: String::new(),
+            status: Status::Cancelled,
+            completed_at: None,
+            size: 0,
+            relation: Relation::Gone,
+            is_dependent: false,
+        }
+    }
 }
 
 /// Returns when the last of the jobs `ids` finished, or `None` if any of them hasn't. A wait for no jobs is over `now`.
@@ -244,8 +263,8 @@ fn refusal(id: &Id, job: Option<&Candidate>, readable: &TypeSet) -> Option<Strin
     // exist.
     let Some(job) = job.filter(|job| job.relation != Relation::Unrelated) else {
         return Some(format!(
-            "job `{id}` is not a child or a dependency of this job, or has been deleted or replaced; a job can wait \
-             only for the jobs that it enqueued in a step, unless someone else has since replaced them by their keys"
+            "job `{id}` is not a child or a dependency of this job; a job can wait only for the jobs that it enqueued \
+             in a step"
         ));
     };
     let job_type = &job.job_type;
@@ -258,8 +277,8 @@ fn refusal(id: &Id, job: Option<&Candidate>, readable: &TypeSet) -> Option<Strin
     if job.relation == Relation::Holder && !readable.contains(job_type) {
         return Some(format!(
             "this job may not read the result of job `{id}`, which held the unique key of its child, because that job \
-             has been replaced or wasn't enqueued by a job of this type; use another key, or add \"{job_type}\" to \
-             `read_results` in the settings of this job's type"
+             wasn't enqueued by a job of this type; use another key, or add \"{job_type}\" to `read_results` in the \
+             settings of this job's type"
         ));
     }
     if job.is_dependent && !job.status.is_terminal() {

@@ -23,7 +23,7 @@ use crate::sqlite::files::export::Export;
 use crate::{OpenMode, sqlite};
 
 /// The tables to move. The status of daemons isn't moved, nor are the counts that can be recomputed from the jobs.
-const TABLES: [&str; 22] = [
+const TABLES: [&str; 23] = [
     "jobs",
     "jobs__attempts",
     "jobs__logs",
@@ -46,6 +46,7 @@ const TABLES: [&str; 22] = [
     "jobs__usage",
     "jobs__requests",
     "jobs__set_aside",
+    "jobs__stuck",
 ];
 
 /// Begins the move and disables the triggers. The triggers would treat the moved rows as new: they would count the jobs

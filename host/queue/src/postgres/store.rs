@@ -121,7 +121,12 @@ impl Engine for PostgresStore {
     }
 
     async fn write_unnoticed(&self, operation: impl Operation<()>) -> Result<(), StoreError> {
-        self.readers.write(async move |db| Ok(operation(db).await?)).await
+        self.readers
+            .write(async move |db| {
+                operation(db).await?;
+                activity::write(db).await
+            })
+            .await
     }
 
     fn order_to_enqueue(&self, jobs: usize) -> BatchOrder {

@@ -1,13 +1,14 @@
 //! The operations that workers use to run jobs.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use async_trait::async_trait;
 
 use crate::{
-    AttemptFailure, AttemptWrite, Claim, Claims, Crash, ExternalAttempt, Lease, LeaseState, LongPoll, NewJob, Progress,
-    Receipt, StaleLease, StepBegin, StepFail, StepFinish, StepWait, StepWrite, StoreError, StoredStep, WaitReply,
-    WorkerName, WriteContext,
+    AttemptFailure, AttemptWrite, Claim, Claims, Crash, ExternalAttempt, Id, JobRef, JobType, Lease, LeaseState,
+    LongPoll, NewJob, Progress, Receipt, StaleLease, StepBegin, StepFail, StepFinish, StepWait, StepWrite, StoreError,
+    StoredStep, WaitReply, WorkerName, WriteContext,
 };
 
 /// Records a worker's crash. It neither allocates nor locks, so a signal handler can call it.
@@ -95,6 +96,21 @@ pub trait Executor: Send + Sync + 'static {
     /// Stores that a try of a step has failed. Does nothing if the try has already ended.
     async fn fail_step(&self, context: &WriteContext, step: StepFail) -> Result<StepWrite, StoreError>;
 
+    /// Stores the [marker](crate::StepRecord::is_patch) of a patch. If it exists, only its fencing token is updated.
+    async fn store_patch(&self, context: &WriteContext, marker: StepBegin) -> Result<StepWrite, StoreError>;
+
+    /// Deletes the markers with these names.
+    async fn drop_patches(
+        &self,
+        context: &WriteContext,
+        lease: Lease,
+        markers: Vec<String>,
+    ) -> Result<StepWrite, StoreError>;
+
+    /// Returns the ids that the steps of `job` have given to follow-ups whose unique keys turned out to be taken, each
+    /// with the id of the key's holder. Never writes.
+    async fn aliases(&self, job: JobRef) -> Result<HashMap<Id, Id>, StoreError>;
+
     /// Waits for the first of several sleeps, signals and sets of jobs. Each is a step. Idempotent.
     ///
     /// All waits are recorded. If any is over, the outcome of the first is stored as its step's value. Otherwise the
@@ -114,7 +130,8 @@ pub trait Executor: Send + Sync + 'static {
         follow_ups: Vec<NewJob>,
     ) -> Result<AttemptWrite, StoreError>;
 
-    /// Records a failed attempt. The job becomes failed if it will be retried, and dead otherwise.
+    /// Records a failed attempt. The job becomes failed if it will be retried, and dead otherwise. The attempt counts
+    /// towards the job's limit, unless its outcome is [`Stuck`](crate::Outcome::Stuck).
     async fn fail(
         &self,
         context: &WriteContext,
@@ -131,6 +148,13 @@ pub trait Executor: Send + Sync + 'static {
         receipt: Receipt,
         delay: Duration,
     ) -> Result<AttemptWrite, StoreError>;
+
+    /// Returns a workflow to its original position in the queue, so that it continues in a new attempt. The attempt is
+    /// recorded with the outcome `continued`, and doesn't count towards the job's limit.
+    async fn continue_later(&self, context: &WriteContext, receipt: Receipt) -> Result<AttemptWrite, StoreError>;
+
+    /// Makes the [stuck](crate::Waiting::Stuck) jobs of these types due, because new code may fit their histories.
+    async fn wake_stuck(&self, types: Vec<JobType>) -> Result<(), StoreError>;
 
     /// Returns a job that a shutdown interrupted to its original position in the queue.
     ///

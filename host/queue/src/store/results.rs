@@ -107,6 +107,15 @@ pub struct BulkResult {
     pub no_step: usize,
 }
 
+impl std::ops::AddAssign for BulkResult {
+    fn add_assign(&mut self, other: Self) {
+        self.moved += other.moved;
+        self.gone += other.gone;
+        self.key_taken += other.key_taken;
+        self.no_step += other.no_step;
+    }
+}
+
 /// The result of a manual deletion.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Deleted {

@@ -78,7 +78,7 @@ impl Table {
         }
         // The databases cancel the others at once, so a successor among them doesn't take over from its holder.
         for &child in children.iter().rev() {
-            self.cancel_by(child, CancelledBy::Operator, error, now);
+            self.cancel_by(child, CancelledBy::Cascade, error, now);
         }
     }
 
@@ -86,7 +86,7 @@ impl Table {
     fn cancel_alone(&mut self, job: JobRef, author: &str, now: Timestamp) -> Cancelled {
         let Some(row) = self.rows.get(&job) else { return Cancelled::NotFound };
         let status = row.job.status;
-        if status.after(Event::Cancel).is_none() && row.job.cancelled_by != Some(CancelledBy::Parent) {
+        if status.after(Event::Cancel).is_none() && !row.job.cancelled_by.is_some_and(CancelledBy::is_revivable) {
             return Cancelled::Forbidden(status);
         }
         if status == Status::Running {

@@ -61,7 +61,7 @@ impl Table {
 
     /// Cancels, revives or releases `child` according to the states of its dependencies. Returns whether it was
     /// revived.
-    fn update_child(&mut self, child: JobRef, error: &str, now: Timestamp) -> bool {
+    pub(crate) fn update_child(&mut self, child: JobRef, error: &str, now: Timestamp) -> bool {
         let before = self.rows[&child].job.clone();
         let is_broken = self.dependencies.has(child, DependencyState::Broken);
         match (Consequence::of(before.status, before.cancelled_by, is_broken), self.blocker(child, now)) {
@@ -125,7 +125,7 @@ impl Table {
         self.block_children(job);
     }
 
-    fn block_children(&mut self, parent: JobRef) {
+    pub(crate) fn block_children(&mut self, parent: JobRef) {
         for child in self.dependencies.children_of(parent).collect::<Vec<_>>() {
             if self.dependencies.entries[&(child, parent)].state != DependencyState::Broken {
                 self.dependencies.set_state(child, parent, DependencyState::Waiting);

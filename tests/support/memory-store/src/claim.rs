@@ -28,7 +28,7 @@ impl Table {
                 continue;
             }
             let is_repeated = types.iter().any(|found| found.want.job_type == want.job_type);
-            if !is_repeated && let Some(found) = self.open(want, claim.slots, now, &mut reply) {
+            if !is_repeated && let Some(found) = self.open(want, claim.slots, Some(claim.changes), now, &mut reply) {
                 types.push(found);
             }
         }
@@ -62,14 +62,21 @@ impl Table {
     pub fn has_claimable(&self, job_type: &JobType, now: Timestamp) -> bool {
         let want = Want { job_type: job_type.clone(), slots: 1, ahead: 0 };
         let mut ignored = Claims::default();
-        self.open(&want, 1, now, &mut ignored).is_some_and(|found| found.first().is_some())
+        self.open(&want, 1, None, now, &mut ignored).is_some_and(|found| found.first().is_some())
     }
 
     /// Starts reading the waiting jobs of a type.
     ///
     /// Returns `None` if the type is paused, throttled or has nothing to claim. `reply` then gets the time at which to
     /// try again, if that is known.
-    fn open(&self, want: &Want, free: usize, now: Timestamp, reply: &mut Claims) -> Option<TypeClaim> {
+    fn open(
+        &self,
+        want: &Want,
+        free: usize,
+        changes: Option<u64>,
+        now: Timestamp,
+        reply: &mut Claims,
+    ) -> Option<TypeClaim> {
         if let Some(until) = self.paused_until(want.job_type.as_str(), now) {
             reply.exhausted.push(closed_until(&want.job_type, until, now, false));
             return None;
@@ -77,7 +84,7 @@ impl Table {
         let has_waiting = self.indexes.waiting.get(want.job_type.as_str()).is_some_and(|waiting| !waiting.is_empty());
         let Some(limits) = self.limits.get(want.job_type.as_str()) else {
             if has_waiting {
-                return Some(TypeClaim::open(self, want.clone(), now));
+                return Some(TypeClaim::open(self, want.clone(), changes, now));
             }
             reply.exhausted.push(closed_until(&want.job_type, None, now, false));
             return None;
@@ -86,7 +93,7 @@ impl Table {
         let usage = self.usage(want.job_type.as_str(), None);
         let want = Want { slots: want.slots.min(limits.total.capacity(usage, now)), ahead: 0, ..want.clone() };
         if want.is_open(free) {
-            return Some(TypeClaim::open(self, want, now));
+            return Some(TypeClaim::open(self, want, changes, now));
         }
         if let Gate::Closed(until) = limits.total.gate(usage, now) {
             let is_throttled = until.is_some() && self.has_due(&want.job_type, now);
@@ -122,6 +129,7 @@ impl Table {
         self.change(position.job, |row| {
             let of_type = claim.rules.get(&want.job_type).cloned().unwrap_or_default();
             row.rules = AttemptRules { lease: claim.lease, of_type };
+            let resumed = row.resumed();
             let job = &mut row.job;
             let has_started = job.started_at.is_some();
             job.status = Status::Running;
@@ -144,6 +152,7 @@ impl Table {
                 scheduled_at: job.scheduled_at,
                 claimed_at: now,
                 has_steps: row.has_steps,
+                resumed,
                 has_started,
                 start_by: job.start_by,
                 trace_parent: job.trace_parent.clone(),
@@ -174,9 +183,9 @@ struct TypeClaim {
 }
 
 impl TypeClaim {
-    fn open(table: &Table, want: Want, now: Timestamp) -> Self {
+    fn open(table: &Table, want: Want, changes: Option<u64>, now: Timestamp) -> Self {
         let last = table.round_robin_positions.get(&want.job_type).copied().unwrap_or_default();
-        let round_robin = RoundRobin::new(groups(table, &want.job_type).quota, last, now);
+        let round_robin = RoundRobin::new(groups(table, &want.job_type).quota, last, changes, now);
         let mut found =
             Self { want, at: ClaimPosition::FIRST, first: None, next_due: None, is_exhausted: false, round_robin };
         if let Some(until) = table.ungrouped_hold(found.want.job_type.as_str(), now) {

@@ -67,7 +67,7 @@ impl Table {
         let lease = receipt.lease.clone();
         let group_hold = receipt.group_hold;
         let holds = self.change_held(&lease, |row| {
-            row.job.attempts = receipt.attempt;
+            row.job.attempts = receipt.attempt.saturating_sub(u32::from(outcome == Outcome::Stuck));
             row.end_attempt(receipt, outcome, Some(error.clone()), now);
             row.fail(error.clone(), next, now);
             row.job.crashes = Crashes::default();
@@ -96,7 +96,17 @@ impl Table {
 
     /// Returns a running job to its original position in the queue. The attempt gets the outcome `requeued`.
     pub fn requeue(&mut self, receipt: Receipt, now: Timestamp) -> AttemptWrite {
-        self.requeue_with(receipt, None, now)
+        self.requeue_with(receipt, Outcome::Requeued, None, now)
+    }
+
+    /// Like [`requeue`](Self::requeue), with the outcome `continued`.
+    pub fn continue_later(&mut self, receipt: Receipt, now: Timestamp) -> AttemptWrite {
+        let job = receipt.lease.job;
+        let written = self.requeue_with(receipt, Outcome::Continued, None, now);
+        if written == AttemptWrite::Done {
+            self.change(job, |row| row.job.crashes = Crashes::default());
+        }
+        written
     }
 
     /// Ends an attempt that a crash of its worker interrupted. `verdict` says whether the job is requeued or dead.
@@ -104,19 +114,25 @@ impl Table {
         let receipt = verdict.receipt.clone();
         match verdict.failure() {
             Some(failure) => self.fail(receipt, failure, now),
-            None => self.requeue_with(receipt, Some(verdict.error.clone()), now),
+            None => self.requeue_with(receipt, Outcome::Requeued, Some(verdict.error.clone()), now),
         };
         self.change(verdict.receipt.lease.job, |row| row.job.crashes = verdict.crashes);
     }
 
-    fn requeue_with(&mut self, receipt: Receipt, error: Option<String>, now: Timestamp) -> AttemptWrite {
+    fn requeue_with(
+        &mut self,
+        receipt: Receipt,
+        outcome: Outcome,
+        error: Option<String>,
+        now: Timestamp,
+    ) -> AttemptWrite {
         self.add_late_receipt(&receipt, now);
-        self.count_end(&receipt, Outcome::Requeued, now);
+        self.count_end(&receipt, outcome, now);
         let lease = receipt.lease.clone();
         let holds = self.change_held(&lease, |row| {
             row.job.status = Status::Pending;
             row.job.lease_until = None;
-            row.end_attempt(receipt, Outcome::Requeued, error, now);
+            row.end_attempt(receipt, outcome, error, now);
         });
         written(holds)
     }

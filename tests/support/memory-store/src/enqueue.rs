@@ -263,6 +263,7 @@ impl Table {
             history: History::default(),
             steps: Vec::new(),
             has_steps: false,
+            stuck: None,
         };
         let id = row.job.id.clone();
         self.indexes.add(&row.job);
@@ -305,6 +306,8 @@ fn new_row(new: NewJob, reference: JobRef, now: Timestamp) -> Job {
         start_by,
         trace_parent: new.trace_parent,
         enqueued_by: new.enqueued_by,
+        forgiven: 0,
+        stuck_since: None,
         crashes: Crashes::default(),
         unique_until,
     }

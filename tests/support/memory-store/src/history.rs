@@ -19,10 +19,19 @@ pub(crate) struct Row {
     pub(crate) steps: Vec<Step>,
     /// Whether the job has ever begun a step. Deleting individual steps doesn't reset this.
     pub(crate) has_steps: bool,
+    pub(crate) stuck: Option<Stuck>,
     /// Whether another job has acted on this job's end, and left no dependency that shows it.
     pub(crate) is_acted_on: bool,
     /// The signals that the job has received, with their values, by name.
     pub(crate) signals: BTreeMap<String, (SignalRecord, String)>,
+}
+
+/// The record that a job is stuck.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Stuck {
+    /// The fencing token of its latest stuck attempt.
+    pub(crate) lease: i64,
+    pub(crate) since: Timestamp,
 }
 
 /// A step of one job.
@@ -36,6 +45,8 @@ pub(crate) struct Step {
     pub(crate) awaited: Option<BTreeSet<Id>>,
     /// The holder of the key of each job that the step enqueued in vain.
     pub(crate) aliases: BTreeMap<Id, Holder>,
+    /// The jobs that the step has inserted.
+    pub(crate) created: BTreeSet<Id>,
 }
 
 /// The job that held the key of a step's follow-up.
@@ -111,7 +122,12 @@ impl History {
 impl Row {
     /// Records an attempt that its worker has just ended, with its last log lines.
     pub(crate) fn end_attempt(&mut self, receipt: Receipt, outcome: Outcome, error: Option<String>, now: Timestamp) {
-        let Receipt { lease, attempt, duration, fuel, peak_memory, warm, digest, lines, .. } = receipt;
+        let Receipt { lease, attempt, duration, fuel, peak_memory, warm, digest, lines, was_stuck, .. } = receipt;
+        if outcome == Outcome::Stuck {
+            self.stuck = Some(Stuck { lease: lease.token, since: self.stuck.map_or(now, |stuck| stuck.since) });
+        } else if was_stuck {
+            self.stuck = None;
+        }
         self.history.log(lease.token, attempt, lines);
         let started_at = now.before(duration);
         let duration = whole_millis(duration);

@@ -34,6 +34,7 @@ fn held(row: &Row) -> Option<HeldJob> {
         started_at: job.started_at?,
         rules: row.rules.clone(),
         has_steps: row.has_steps,
+        resumed: row.resumed(),
         group: job.group.clone(),
         tags: job.tags.clone(),
         trace_parent: job.trace_parent.clone(),

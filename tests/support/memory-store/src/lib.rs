@@ -32,6 +32,7 @@ mod schedules;
 mod signals;
 mod steps;
 mod store;
+mod stuck;
 mod table;
 mod tenants;
 mod types;

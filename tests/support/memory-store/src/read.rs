@@ -73,7 +73,7 @@ impl Table {
     pub(crate) fn with_waits(&self, job: &Job) -> Job {
         let row = &self.rows[&job.reference];
         let stopped_at_wait = row.job.status == Status::Pending && row.open_waits().next().is_some();
-        Job { stopped_at_wait, ..job.clone() }
+        Job { stopped_at_wait, forgiven: row.forgiven(), stuck_since: row.stuck_since(), ..job.clone() }
     }
 
     /// Returns the jobs that satisfy `predicate`, newest first.
@@ -128,6 +128,7 @@ impl Table {
             }
             let entry = types.entry(job.job_type.clone()).or_default();
             *entry.counts.entry(job.status).or_default() += 1;
+            entry.stuck += u64::from(self.rows[&job.reference].stuck_since().is_some());
             let is_due =
                 matches!(job.status, Status::Pending | Status::Failed) && !job.blocked && job.scheduled_at <= now;
             if is_due {

@@ -120,11 +120,19 @@ impl Table {
         self.activity.end_without_receipt(job_type, Outcome::Lost, now);
         self.change(job, |row| {
             let error = cause.error(row.job.worker.as_deref());
-            let earlier: Vec<Outcome> = row.history.attempts.iter().map(|attempt| attempt.outcome).collect();
+            let forgiven = row.forgiven();
+            let counted = row.history.attempts.iter().filter(|attempt| attempt.attempt > forgiven);
+            let earlier: Vec<Outcome> = counted.map(|attempt| attempt.outcome).collect();
             row.end_attempt_without_receipt(Outcome::Lost, Some(error.clone()), now);
             row.job.attempts = row.job.attempts.saturating_add(1);
             let job = &row.job;
-            let tries = Tries { attempt: job.attempts, max_attempts: job.max_attempts, earlier: &earlier, warm: false };
+            let tries = Tries {
+                attempt: job.attempts,
+                forgiven,
+                max_attempts: job.max_attempts,
+                earlier: &earlier,
+                warm: false,
+            };
             let next = row.rules.of_type.retry.after_failure(Outcome::Lost, tries, None, chance);
             row.job.started_at = row.job.started_at.or(Some(now));
             row.fail(error, next, now);

@@ -1,8 +1,10 @@
 //! Retries jobs on an operator's request.
 
+use std::collections::BTreeSet;
+
 use jobq_queue::model::manual_change::retry_detail;
 use jobq_queue::{
-    BulkResult, CancelledBy, DropSteps, Event, Id, JobRef, Retried, Status, Timestamp, limit_after_retry,
+    BulkResult, CancelledBy, DependencyState, DropSteps, Event, Id, Job, JobRef, Retried, Status, Timestamp,
 };
 
 use crate::table::Table;
@@ -66,21 +68,25 @@ impl Table {
             Ok(kept) => kept,
             Err(refusal) => return refusal,
         };
+        self.exclude_repeated(job, steps, kept);
         self.change(job, |row| {
             row.is_acted_on = false;
+            row.stuck = None;
             row.steps.truncate(kept);
             if *steps == DropSteps::All {
                 row.has_steps = false;
             }
             row.history.changed("retried", retry_detail(status, steps), author, now);
             let job = &mut row.job;
-            job.max_attempts = limit_after_retry(job.max_attempts, job.attempts);
             job.status = after;
             job.scheduled_at = now;
             job.completed_at = None;
             job.start_by = None;
             job.cancelled_by = None;
         });
+        if status == Status::Cancelled {
+            self.revive_descendants(job, now);
+        }
         self.release_awaited(job);
         self.reopen_steps(job, now);
         if status.is_terminal() {
@@ -88,4 +94,62 @@ impl Table {
         }
         Retried::From(status)
     }
+
+    /// Keeps the children of the steps that a retry drops cancelled for good. It keeps the first `kept` steps.
+    fn exclude_repeated(&mut self, job: JobRef, steps: &DropSteps, kept: usize) {
+        let dropped = &self.rows[&job].steps[kept..];
+        let is_repeated =
+            |child: &&Job| *steps == DropSteps::All || dropped.iter().any(|step| step.created.contains(&child.id));
+        let children = self.jobs().filter(|child| self.is_child_of(child, job));
+        for child in cancelled_by_cascade(children.filter(is_repeated)) {
+            self.change(child, |row| row.job.cancelled_by = Some(CancelledBy::Operator));
+        }
+    }
+
+    fn revive_descendants(&mut self, job: JobRef, now: Timestamp) {
+        let mut workflows = vec![job];
+        while let Some(job) = workflows.pop() {
+            let created = self.jobs().filter(|child| self.is_child_of(child, job));
+            let children = cancelled_by_cascade(created.chain(self.awaited(job)));
+            let mended = self.mend_dependencies(&children);
+            for &child in &children {
+                self.change(child, |row| {
+                    row.job.cancelled_by = Some(CancelledBy::Parent);
+                    if row.has_steps {
+                        row.job.scheduled_at = now;
+                    }
+                });
+            }
+
+            let revived: Vec<JobRef> =
+                children.into_iter().filter(|child| self.update_child(*child, "", now)).collect();
+            for child in revived {
+                self.block_children(child);
+                if self.rows[&child].has_steps {
+                    workflows.push(child);
+                }
+            }
+            for parent in mended {
+                self.dependencies.parent_changed(parent);
+            }
+        }
+    }
+
+    /// Mends the dependencies of `children` on jobs that a cascade has cancelled, and returns those jobs.
+    fn mend_dependencies(&mut self, children: &BTreeSet<JobRef>) -> Vec<JobRef> {
+        let mut mended = Vec::new();
+        for ((child, parent), entry) in &mut self.dependencies.entries {
+            let is_of_cascade =
+                self.rows.get(parent).is_some_and(|row| row.job.cancelled_by == Some(CancelledBy::Cascade));
+            if children.contains(child) && entry.state == DependencyState::Broken && is_of_cascade {
+                entry.state = DependencyState::Waiting;
+                mended.push(*parent);
+            }
+        }
+        mended
+    }
+}
+
+fn cancelled_by_cascade<'a>(jobs: impl Iterator<Item = &'a Job>) -> BTreeSet<JobRef> {
+    jobs.filter(|job| job.cancelled_by == Some(CancelledBy::Cascade)).map(|job| job.reference).collect()
 }

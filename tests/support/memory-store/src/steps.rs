@@ -1,11 +1,11 @@
 //! Stores the steps of jobs, so that later attempts can skip those that have finished.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use jobq_queue::policy::retry::MAX_DELAY;
 use jobq_queue::policy::{replace, rerun};
 use jobq_queue::{
-    DropSteps, Id, Lease, NextTry, Retried, StepBegin, StepFail, StepFinish, StepRecord, StepWrite, StoreError,
+    DropSteps, Id, JobRef, Lease, NextTry, Retried, StepBegin, StepFail, StepFinish, StepRecord, StepWrite, StoreError,
     StoredStep, Timestamp, WaitKind,
 };
 
@@ -87,7 +87,7 @@ impl Step {
             wait: None,
             deadline: None,
         };
-        Self { record, value: None, details: None, awaited: None, aliases: BTreeMap::new() }
+        Self { record, value: None, details: None, awaited: None, aliases: BTreeMap::new(), created: BTreeSet::new() }
     }
 
     pub(crate) fn finish(&mut self, value: Vec<u8>, turn: u32, now: Timestamp) {
@@ -148,6 +148,34 @@ impl Table {
         StepWrite::Done
     }
 
+    /// Stores the marker of a patch, or updates its fencing token.
+    pub fn store_patch(&mut self, marker: StepBegin, now: Timestamp) -> StepWrite {
+        let Some(row) = self.held(&marker.lease) else { return StepWrite::LeaseLost };
+        match row.step_mut(&marker.name) {
+            Some(known) if known.record.is_patch() => known.record.lease = marker.lease.token,
+            Some(_) => {}
+            None => {
+                let mut step = Step::new(marker, now);
+                step.finish(b"true".to_vec(), row.next_turn(), now);
+                row.put_step(step);
+            }
+        }
+        StepWrite::Done
+    }
+
+    /// Deletes the markers with these names.
+    pub fn drop_patches(&mut self, lease: &Lease, markers: &[String]) -> StepWrite {
+        let Some(row) = self.held(lease) else { return StepWrite::LeaseLost };
+        row.steps.retain(|step| !(step.record.is_patch() && markers.contains(&step.record.name)));
+        StepWrite::Done
+    }
+
+    /// Returns the job that each alias of `job` stands for.
+    pub fn holders_of_aliases(&self, job: JobRef) -> HashMap<Id, Id> {
+        let aliases = self.rows.get(&job).into_iter().flat_map(|row| &row.steps).flat_map(|step| &step.aliases);
+        aliases.map(|(alias, holder)| (alias.clone(), holder.id.clone())).collect()
+    }
+
     /// Stores that a try of a step has failed. Does nothing if the try has already ended.
     pub fn fail_step(&mut self, failure: StepFail, now: Timestamp) -> StepWrite {
         let StepFail { lease, name, error, details, next, group_hold } = failure;
@@ -186,6 +214,7 @@ impl Table {
     pub fn finish_step(&mut self, finish: StepFinish, now: Timestamp) -> Result<StepWrite, StoreError> {
         let StepFinish { lease, name, value, mut follow_ups, holders } = finish;
         let mut aliases = BTreeMap::new();
+        let mut created = BTreeSet::new();
         let Some(row) = self.held(&lease) else { return Ok(StepWrite::LeaseLost) };
         if row.steps.iter().any(|step| step.record.name == name && step.record.is_open()) {
             if row.job.unique_until <= Some(now)
@@ -199,6 +228,7 @@ impl Table {
             let ids: Vec<Id> = follow_ups.iter().map(|job| job.id.clone()).collect();
             let enqueued = self.enqueue_follow_ups(lease.job, follow_ups, now)?;
             aliases = self.aliases(lease.job, &ids, &enqueued, &holders);
+            created.extend(ids.into_iter().zip(&enqueued).filter(|(id, job)| id == job.id()).map(|(id, _)| id));
         }
         let mut written = StepWrite::NotBegun;
         self.change_held(&lease, |row| {
@@ -209,6 +239,7 @@ impl Table {
             if step.record.is_open() {
                 step.finish(value, turn, now);
                 step.aliases = aliases;
+                step.created = created;
             }
         });
         Ok(written)

@@ -1,6 +1,6 @@
 //! Implements [`Store`] by wrapping a [`Table`] with a lock and a clock.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -260,6 +260,23 @@ impl Executor for MemoryStore {
         self.write_for(context, |state, now| state.table.fail_step(step, now))
     }
 
+    async fn store_patch(&self, context: &WriteContext, marker: StepBegin) -> Result<StepWrite, StoreError> {
+        self.write_for(context, |state, now| state.table.store_patch(marker, now))
+    }
+
+    async fn drop_patches(
+        &self,
+        context: &WriteContext,
+        lease: Lease,
+        markers: Vec<String>,
+    ) -> Result<StepWrite, StoreError> {
+        self.write_for(context, |state, _| state.table.drop_patches(&lease, &markers))
+    }
+
+    async fn aliases(&self, job: JobRef) -> Result<HashMap<Id, Id>, StoreError> {
+        self.with_state(|state, _| state.table.holders_of_aliases(job))
+    }
+
     async fn wait(&self, context: &WriteContext, wait: StepWait) -> Result<WaitReply, StoreError> {
         self.write_for(context, |state, now| state.table.wait(&wait, now))
     }
@@ -293,6 +310,18 @@ impl Executor for MemoryStore {
         delay: Duration,
     ) -> Result<AttemptWrite, StoreError> {
         self.write_for(context, |state, now| state.table.snooze(receipt, delay, now))
+    }
+
+    async fn continue_later(&self, context: &WriteContext, receipt: Receipt) -> Result<AttemptWrite, StoreError> {
+        self.write_for(context, |state, now| state.table.continue_later(receipt, now))
+    }
+
+    async fn wake_stuck(&self, types: Vec<JobType>) -> Result<(), StoreError> {
+        self.write(|state, now| {
+            for job_type in &types {
+                state.table.wake_stuck(job_type, now);
+            }
+        })
     }
 
     async fn requeue(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError> {

@@ -20,6 +20,7 @@ impl Table {
 
     /// Records `digest` as the newest version of a type, unless it already is, and forgets the type's oldest versions.
     pub fn activate_version(&mut self, job_type: &JobType, digest: Digest, now: Timestamp) {
+        self.wake_stuck(job_type, now);
         let versions = self.versions.entry(job_type.clone()).or_default();
         let mut newest_first: Vec<Digest> = versions.keys().copied().collect();
         newest_first.sort_by_key(|digest| Reverse(versions[digest]));

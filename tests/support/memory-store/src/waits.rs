@@ -79,30 +79,44 @@ impl Table {
         aliases
     }
 
-    fn relation(&self, job: &Job, waiter: JobRef) -> Relation {
-        let aliases = self.rows[&waiter].steps.iter().flat_map(|step| step.aliases.values());
-        let mut by_key = None;
-        for holder in aliases.filter(|holder| holder.id == job.id) {
-            if holder.creator.is_some() && holder.creator == job.enqueued_by {
-                by_key = Some(Relation::SharedChild);
-                break;
-            }
-            by_key = Some(Relation::Holder);
-        }
+    /// Returns how the job `id` is related to `waiter`. `job` is `None` if there is no such job.
+    fn relation(&self, id: &Id, job: Option<&Job>, waiter: JobRef) -> Relation {
+        let steps = &self.rows[&waiter].steps;
+        let holders = || steps.iter().flat_map(|step| step.aliases.values()).filter(|holder| holder.id == *id);
+        let creators = || holders().filter_map(|holder| holder.creator.as_ref());
+        let was_child = steps.iter().any(|step| step.created.contains(id)) || creators().next().is_some();
+        let is_holder = holders().next().is_some();
+        let Some(job) = job else { return if was_child || is_holder { Relation::Gone } else { Relation::Unrelated } };
+
+        let by_key = if creators().any(|creator| Some(creator) == job.enqueued_by.as_ref()) {
+            Some(Relation::SharedChild)
+        } else if was_child {
+            Some(Relation::Gone)
+        } else {
+            is_holder.then_some(Relation::Holder)
+        };
         let is_dependency = self.dependencies.entries.get(&(waiter, job.reference)).is_some_and(|it| !it.is_awaited);
         Relation::of(self.is_child_of(job, waiter), by_key, is_dependency)
     }
 
     fn candidates<'a>(&self, waiter: JobRef, ids: impl Iterator<Item = &'a Id>) -> HashMap<Id, Candidate> {
-        let candidate = |job: &Job| Candidate {
-            job_type: job.job_type.clone(),
-            status: job.status,
-            completed_at: job.completed_at,
-            size: [&job.result, &job.error].into_iter().flatten().map(String::len).sum(),
-            relation: self.relation(job, waiter),
-            is_dependent: job.reference == waiter || self.ancestors(job.reference).contains(&waiter),
+        let candidate = |id: &Id| {
+            let job = self.find(id);
+            let relation = self.relation(id, job, waiter);
+            if relation == Relation::Gone {
+                return Some(Candidate::gone());
+            }
+            let job = job?;
+            Some(Candidate {
+                job_type: job.job_type.clone(),
+                status: job.status,
+                completed_at: job.completed_at,
+                size: [&job.result, &job.error].into_iter().flatten().map(String::len).sum(),
+                relation,
+                is_dependent: job.reference == waiter || self.ancestors(job.reference).contains(&waiter),
+            })
         };
-        ids.filter_map(|id| self.find(id)).map(|job| (job.id.clone(), candidate(job))).collect()
+        ids.filter_map(|id| Some((id.clone(), candidate(id)?))).collect()
     }
 
     fn outcome(&mut self, row: &Row, wait: &NamedWait, ids: &[Id], open: OpenWait) -> WaitOutcome {
@@ -115,9 +129,13 @@ impl Table {
                 .get(&wait.name)
                 .map_or(WaitOutcome::TimedOut, |(_, value)| WaitOutcome::Signal(value.clone())),
             WaitCondition::Jobs(requested) => {
-                let jobs: Vec<Job> = ids.iter().filter_map(|id| self.find(id).cloned()).collect();
                 let mut finished = Vec::new();
-                for (id, job) in requested.iter().zip(jobs) {
+                for (id, stored) in requested.iter().zip(ids) {
+                    let is_present = |job: &&Job| self.relation(stored, Some(job), row.job.reference) != Relation::Gone;
+                    let Some(job) = self.find(stored).filter(is_present).cloned() else {
+                        finished.push(FinishedJob::new(id, Status::Cancelled, None, Some(Candidate::GONE.to_owned())));
+                        continue;
+                    };
                     self.mark_acted_on(job.reference);
                     finished.push(FinishedJob::new(id, job.status, job.result, job.error));
                 }
@@ -137,7 +155,7 @@ impl Table {
             }
         });
         let parents: Vec<(&Id, Option<i64>)> = if wait::is_blocked_by_jobs(request) {
-            ids[0].iter().map(|id| (id, None)).collect()
+            ids[0].iter().filter(|id| candidates[id].relation != Relation::Gone).map(|id| (id, None)).collect()
         } else {
             let races = wait::races(ids.iter().map(Vec::as_slice), candidates);
             races.into_iter().map(|(id, race)| (id, Some(race))).collect()
@@ -179,7 +197,7 @@ impl Table {
         let steps = self.rows[&job].steps.clone();
         let records: Vec<StepRecord> = steps.iter().map(|step| step.record.clone()).collect();
         for mut step in steps {
-            let is_reopened = rerun::is_reopened(&records, &step.record);
+            let is_reopened = rerun::reopened(&records).contains(step.record.name.as_str());
             if !step.record.is_wait() && (is_reopened || step.record.wait.is_some()) {
                 step.reopen(now);
             } else if is_reopened && step.awaited.iter().flatten().all(|id| self.find(id).is_some()) {

@@ -48,7 +48,7 @@ pub(crate) fn decode(mut bytes: &[u8]) -> Activity {
 
 /// An outcome is stored as its index in this array. Add new outcomes only at the end, or existing rows would be
 /// misread.
-const CODES: [Outcome; 10] = [
+const CODES: [Outcome; 12] = [
     Outcome::Completed,
     Outcome::Failed,
     Outcome::Trapped,
@@ -59,6 +59,8 @@ const CODES: [Outcome; 10] = [
     Outcome::Lost,
     Outcome::Snoozed,
     Outcome::Requeued,
+    Outcome::Continued,
+    Outcome::Stuck,
 ];
 
 /// Appends the number of entries, and then each entry as a one-byte key followed by its count.

@@ -27,6 +27,8 @@ pub struct TypeOverview {
     pub due: u64,
     /// When the oldest due job became due; `None` if none is due.
     pub oldest_due: Option<Timestamp>,
+    /// How many of the failed jobs are [stuck](crate::Waiting::Stuck).
+    pub stuck: u64,
 }
 
 /// What can happen to a queue's jobs over time without any writes. Variants are ordered by urgency.

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use crate::ops::lifecycle::stuck;
 use crate::sql::{Result, Row, Sql, Tx, column, sql};
 use crate::{Digest, JobType, VersionRecord};
 
@@ -34,7 +35,10 @@ pub(super) async fn forget(tx: &dyn Tx, job_type: &JobType) -> Result<()> {
 
 /// Records each digest as the newest version of its type, unless it already is. If a type then has more than
 /// `VersionRecord::KEPT` versions, the oldest are deleted.
+///
+/// The types' stuck jobs are woken in either case, because the version is new to the caller.
 pub(crate) async fn activate(tx: &dyn Tx, serving: &[(JobType, Digest)]) -> Result<()> {
+    stuck::wake(tx, &column(serving, |(job_type, _)| job_type)).await?;
     let mut stored = newest_first(tx, serving).await?;
     let mut changed = Vec::new();
     for (job_type, digest) in serving {

@@ -1,7 +1,8 @@
-//! The follow-up jobs of steps that were never inserted, because their unique keys were taken.
+//! What has become of the ids that a handler was given for the follow-up jobs of its steps.
 //!
-//! A handler gets a follow-up's id before the job is committed, and may store that id in the step's value. A wait for
-//! such an id is a wait for the key's holder. The record also [relates](Relation) the holder to the handler's job.
+//! A handler gets a follow-up's id before the job is committed, and may store that id in the step's value. If the job's
+//! unique key was taken, the id is an alias of the key's holder, which the record also [relates](Relation) to the
+//! handler's job. The ids of the jobs that were inserted are recorded too, because someone else may replace or delete them.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -25,7 +26,14 @@ const STORE: Sql = sql!(r#"UPDATE "jobs__steps" SET aliases = $3 WHERE seq = $1 
 
 const OF_JOB: Sql = sql!(r#"SELECT aliases FROM "jobs__steps" WHERE seq = $1 AND aliases IS NOT NULL"#);
 
-/// The entry in the column `aliases` for each id that the handler was given.
+/// Like [`OF_JOB`], for the step `$2` and the steps that were first begun after it.
+const FROM_STEP: Sql = sql!(
+    r#"
+    SELECT aliases FROM "jobs__steps" WHERE seq = $1 AND aliases IS NOT NULL
+      AND position >= (SELECT position FROM "jobs__steps" WHERE seq = $1 AND name = $2)"#
+);
+
+/// The entry in the column `aliases` for an id whose key was taken. The id of an inserted job has `null`.
 #[derive(Serialize, Deserialize)]
 #[serde(untagged)]
 enum Holder {
@@ -45,35 +53,58 @@ impl Holder {
     }
 }
 
-/// Records the holders of the keys that `step` found taken. `enqueued` has the result of each of its follow-ups.
+/// Records the jobs that `step` has inserted, and the holders of the keys that it found taken. `enqueued` has the result
+/// of each of its follow-ups.
 pub(super) async fn store(tx: &dyn Tx, step: &StepFinish, enqueued: &[Enqueued]) -> Result<()> {
-    let mut ids: BTreeMap<&Id, &Id> = step.holders.iter().map(|holder| (holder, holder)).collect();
+    let mut entries = BTreeMap::new();
+    let mut taken: BTreeMap<&Id, &Id> = step.holders.iter().map(|holder| (holder, holder)).collect();
     for (job, enqueued) in step.follow_ups.iter().zip(enqueued) {
-        if job.id != *enqueued.id() {
-            ids.insert(&job.id, enqueued.id());
+        if job.id == *enqueued.id() {
+            entries.insert(job.id.as_str(), None);
+        } else {
+            taken.insert(&job.id, enqueued.id());
         }
-    }
-    if ids.is_empty() {
-        return Ok(());
     }
 
     let job = step.lease.job;
-    let holders: Vec<&Id> = ids.values().copied().collect();
-    let read = |row: &dyn Row| Ok((row.get("id")?, row.get("creator")?));
-    let creators: HashMap<Id, Option<String>> = tx.all(HOLDERS, &[&job, &holders], read).await?.into_iter().collect();
-    let mut aliases = BTreeMap::new();
-    for (alias, holder) in ids {
+    let creators = creators(tx, job, &Vec::from_iter(taken.values().copied())).await?;
+    for (alias, holder) in taken {
         if let Some(creator) = creators.get(holder) {
-            aliases.insert(alias.as_str(), Holder::new(holder, creator.clone()));
+            entries.insert(alias.as_str(), Some(Holder::new(holder, creator.clone())));
         }
     }
-    let json = serde_json::json!(aliases).to_string();
+    if entries.is_empty() {
+        return Ok(());
+    }
+    let json = serde_json::json!(entries).to_string();
     tx.execute(STORE, &[&job, &AnyText(&step.name), &json]).await.map(drop)
 }
 
-/// The aliases that all the steps of a job have recorded.
+/// Returns those of `holders` that exist, each with its creator if that has the same type as `job`.
+async fn creators(tx: &dyn Tx, job: JobRef, holders: &[&Id]) -> Result<HashMap<Id, Option<String>>> {
+    if holders.is_empty() {
+        return Ok(HashMap::new());
+    }
+    let read = |row: &dyn Row| Ok((row.get("id")?, row.get("creator")?));
+    Ok(tx.all(HOLDERS, &[&job, &holders], read).await?.into_iter().collect())
+}
+
+/// Returns the job that each alias of `job` stands for.
+pub(crate) async fn holders(tx: &dyn Tx, job: JobRef) -> Result<HashMap<Id, Id>> {
+    Ok(Aliases::read(tx, job).await?.holders)
+}
+
+/// Returns the jobs that the step `first` of `job` has inserted, and those of all later steps.
+pub(super) async fn created_from(tx: &dyn Tx, job: JobRef, first: &str) -> Result<HashSet<Id>> {
+    let columns = tx.all(FROM_STEP, &[&job, &AnyText(first)], |row| row.get("aliases")).await?;
+    Ok(Aliases::parse(&columns).created)
+}
+
+/// What the steps of a job have recorded.
 #[derive(Default)]
 pub(super) struct Aliases {
+    /// The jobs that the steps have inserted.
+    created: HashSet<Id>,
     holders: HashMap<Id, Id>,
     /// The [creators](Holder::Shared) that were recorded for each holder.
     creators: HashMap<Id, HashSet<Id>>,
@@ -81,19 +112,30 @@ pub(super) struct Aliases {
 
 impl Aliases {
     pub(super) async fn read(tx: &dyn Tx, job: JobRef) -> Result<Self> {
+        Ok(Self::parse(&tx.all(OF_JOB, &[&job], |row| row.get("aliases")).await?))
+    }
+
+    fn parse(columns: &[String]) -> Self {
         let mut all = Self::default();
-        for json in tx.all(OF_JOB, &[&job], |row| row.get::<String>("aliases")).await? {
-            let aliases: HashMap<String, Holder> = serde_json::from_str(&json).unwrap_or_default();
-            for (alias, holder) in aliases {
-                let (id, creator) = match holder {
-                    Holder::Plain(id) => (Id::stored(&id), None),
-                    Holder::Shared { id, creator } => (Id::stored(&id), Some(Id::stored(&creator))),
-                };
-                all.holders.insert(Id::stored(&alias), id.clone());
-                all.creators.entry(id).or_default().extend(creator);
+        for json in columns {
+            let entries: HashMap<String, Option<Holder>> = serde_json::from_str(json).unwrap_or_default();
+            for (alias, holder) in entries {
+                let alias = Id::stored(&alias);
+                match holder {
+                    None => _ = all.created.insert(alias),
+                    Some(Holder::Plain(id)) => all.add_holder(alias, Id::stored(&id), None),
+                    Some(Holder::Shared { id, creator }) => {
+                        all.add_holder(alias, Id::stored(&id), Some(Id::stored(&creator)));
+                    }
+                }
             }
         }
-        Ok(all)
+        all
+    }
+
+    fn add_holder(&mut self, alias: Id, holder: Id, creator: Option<Id>) {
+        self.holders.insert(alias, holder.clone());
+        self.creators.entry(holder).or_default().extend(creator);
     }
 
     /// Returns the job that `alias` stands for.
@@ -101,11 +143,22 @@ impl Aliases {
         self.holders.get(alias)
     }
 
-    /// Returns the relation to the job `id`, if it has held one of the keys. A job that has since been replaced has
-    /// lost its `enqueued_by`, and so is no longer shared.
+    /// Returns whether a step has inserted the job `id`, or has found it holding a key.
+    pub(super) fn knows(&self, id: &Id) -> bool {
+        self.created.contains(id) || self.creators.contains_key(id)
+    }
+
+    /// Returns the relation to the job `id` that a step has recorded, if any, in case that job isn't a child now. A job
+    /// that has been replaced has lost its `enqueued_by`.
     pub(super) fn relation(&self, id: &Id, enqueued_by: Option<&Id>) -> Option<Relation> {
-        let creators = self.creators.get(id)?;
-        let is_shared = enqueued_by.is_some_and(|creator| creators.contains(creator));
-        Some(if is_shared { Relation::SharedChild } else { Relation::Holder })
+        if !self.knows(id) {
+            return None;
+        }
+        let creators = self.creators.get(id);
+        if enqueued_by.zip(creators).is_some_and(|(creator, creators)| creators.contains(creator)) {
+            return Some(Relation::SharedChild);
+        }
+        let was_child = self.created.contains(id) || creators.is_some_and(|creators| !creators.is_empty());
+        Some(if was_child { Relation::Gone } else { Relation::Holder })
     }
 }

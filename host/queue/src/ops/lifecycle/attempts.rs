@@ -1,6 +1,6 @@
 //! The attempts table: one row for each attempt that has ended, for the last 100 of each job.
 
-use super::logs;
+use super::{logs, stuck};
 use crate::model::page_size::{HISTORY_BYTES, fitting};
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, sql};
 use crate::{AttemptPage, AttemptRecord, Id, JobRef, Lease, Outcome, Receipt, Timestamp};
@@ -56,7 +56,7 @@ const OF_JOB: Sql = sql!(
     ORDER BY lease"#
 );
 
-const OUTCOMES: Sql = sql!(r#"SELECT outcome FROM "jobs__attempts" WHERE seq = $1"#);
+const OUTCOMES: Sql = sql!(r#"SELECT outcome FROM "jobs__attempts" WHERE seq = $1 AND attempt > $2"#);
 
 /// Records the attempt that a worker has just ended, with its last log lines.
 pub(crate) async fn add_receipt(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome, error: Option<&str>) -> Result<()> {
@@ -74,6 +74,11 @@ pub(crate) async fn add_receipt(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome
 pub(crate) async fn finish(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome) -> Result<()> {
     logs::append(tx, &receipt.lease, receipt.attempt, &receipt.lines).await?;
     tx.tally().end(receipt, outcome, tx.now());
+    if outcome == Outcome::Stuck {
+        stuck::mark(tx, receipt).await?;
+    } else if receipt.was_stuck {
+        stuck::forget(tx, receipt.lease.job).await?;
+    }
     // Old attempts aren't trimmed after a completion, which saves work in the most common case. A job completes only
     // once, so it keeps at most one attempt too many.
     if outcome == Outcome::Completed { Ok(()) } else { trim(tx, receipt.lease.job).await }
@@ -155,8 +160,9 @@ async fn trim(tx: &dyn Tx, job: JobRef) -> Result<()> {
     Ok(())
 }
 
-pub(crate) async fn outcomes(tx: &dyn Tx, job: JobRef) -> Result<Vec<Outcome>> {
-    tx.all(OUTCOMES, &[&job], |row| row.get("outcome")).await
+/// Returns how the attempts of `job` ended, except the first `forgiven`.
+pub(crate) async fn outcomes(tx: &dyn Tx, job: JobRef, forgiven: u32) -> Result<Vec<Outcome>> {
+    tx.all(OUTCOMES, &[&job, &forgiven], |row| row.get("outcome")).await
 }
 
 /// Returns the page of a job's attempts that follows the fencing token `after`.

@@ -170,8 +170,28 @@ impl Candidates {
                 }
             }
             found.read_jobs(tx, job, &aliases).await?;
+            found.note_gone(&aliases);
         }
         Ok(found)
+    }
+
+    /// Puts [`Candidate::gone`] in the place of each job that has been replaced or deleted.
+    fn note_gone(&mut self, aliases: &Aliases) {
+        for id in self.ids.iter().flatten().flatten() {
+            let is_gone = self.jobs.get(id).map_or_else(|| aliases.knows(id), |job| job.relation == Relation::Gone);
+            if is_gone {
+                self.jobs.insert(id.clone(), Candidate::gone());
+            }
+        }
+    }
+
+    fn is_gone(&self, id: &Id) -> bool {
+        self.jobs.get(id).is_some_and(|job| job.relation == Relation::Gone)
+    }
+
+    /// Returns the distinct ids of the wait at `index`, except those of the jobs that are gone.
+    fn present(&self, index: usize) -> Vec<&Id> {
+        distinct(self.ids(index).iter().filter(|id| !self.is_gone(id)))
     }
 
     async fn read_jobs(&mut self, tx: &dyn Tx, job: JobRef, aliases: &Aliases) -> Result<()> {
@@ -200,7 +220,7 @@ impl Candidates {
     }
 
     /// Returns the ids of the wait at `index`.
-    pub(super) fn ids(&self, index: usize) -> &[Id] {
+    fn ids(&self, index: usize) -> &[Id] {
         self.ids[index].as_deref().unwrap_or_default()
     }
 
@@ -229,10 +249,15 @@ fn distinct<'a>(ids: impl IntoIterator<Item = &'a Id>) -> Vec<&'a Id> {
     ids.into_iter().collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-/// Reads the results of the jobs `ids`, which the handler knows as `requested`. Returns `None` if a concurrent
-/// transaction has just retried or deleted any of them.
-pub(super) async fn results(tx: &dyn Tx, requested: &[Id], ids: &[Id]) -> Result<Option<WaitOutcome>> {
-    let distinct = distinct(ids);
+/// Reads the results of the jobs of the wait at `index`, which the handler knows as `requested`. Returns `None` if a
+/// concurrent transaction has just retried or deleted any of them.
+pub(super) async fn results(
+    tx: &dyn Tx,
+    requested: &[Id],
+    candidates: &Candidates,
+    index: usize,
+) -> Result<Option<WaitOutcome>> {
+    let distinct = candidates.present(index);
     // Marking comes first, so that a concurrent revival either sees the mark or has committed before the read.
     acted_on::mark(tx, &distinct).await?;
     let read = |row: &dyn Row| {
@@ -242,8 +267,11 @@ pub(super) async fn results(tx: &dyn Tx, requested: &[Id], ids: &[Id]) -> Result
     let found: HashMap<Id, _> = tx.all(RESULTS, &[&distinct], read).await?.into_iter().collect();
 
     let mut jobs = Vec::new();
-    for (requested, id) in requested.iter().zip(ids) {
+    for (requested, id) in requested.iter().zip(candidates.ids(index)) {
         match found.get(id) {
+            None if candidates.is_gone(id) => {
+                jobs.push(FinishedJob::new(requested, Status::Cancelled, None, Some(Candidate::GONE.to_owned())));
+            }
             Some((status, result, error)) if status.is_terminal() => {
                 jobs.push(FinishedJob::new(requested, *status, result.clone(), error.clone()));
             }
@@ -253,9 +281,9 @@ pub(super) async fn results(tx: &dyn Tx, requested: &[Id], ids: &[Id]) -> Result
     Ok(Some(WaitOutcome::Jobs(jobs)))
 }
 
-/// Blocks `job`, which must be locked, until the jobs `ids` have finished.
-pub(super) async fn block(tx: &dyn Tx, job: JobRef, ids: &[Id]) -> Result<()> {
-    tx.execute(ADD, &[&job, &distinct(ids)]).await.map(drop)
+/// Blocks `job`, which must be locked, until the jobs of its only wait have finished.
+pub(super) async fn block(tx: &dyn Tx, job: JobRef, candidates: &Candidates) -> Result<()> {
+    tx.execute(ADD, &[&job, &candidates.present(0)]).await.map(drop)
 }
 
 /// Arranges for `job`, which must be locked, to wake when the jobs of one of its waits have finished.

@@ -59,7 +59,7 @@ async fn cancel_children(tx: &dyn Tx, jobs: Vec<Cancellable>, error: &str) -> Re
             cancel_alone(tx, &running).await?;
         }
     }
-    children::cancel(tx, &column(&jobs, |child| child.job), CancelledBy::Operator, error).await?;
+    children::cancel(tx, &column(&jobs, |child| child.job), CancelledBy::Cascade, error).await?;
     Ok(jobs.into_iter().filter(|child| child.has_children).map(|child| (child.job, child.id)).collect())
 }
 
@@ -67,9 +67,9 @@ async fn cancel_children(tx: &dyn Tx, jobs: Vec<Cancellable>, error: &str) -> Re
 /// finds that the lease is stale.
 async fn cancel_alone(tx: &dyn Tx, target: &Target) -> Result<Cancelled> {
     let Target { job, ref job_type, status, token, attempts, started_at, cancelled_by, .. } = *target;
-    // A job that was cancelled by its parent may be cancelled again by hand, so that retrying the parent won't revive
-    // it.
-    if status.after(Event::Cancel).is_none() && cancelled_by != Some(CancelledBy::Parent) {
+    // A job that was cancelled because of another may be cancelled again by hand, so that retrying the other won't
+    // revive it.
+    if status.after(Event::Cancel).is_none() && !cancelled_by.is_some_and(CancelledBy::is_revivable) {
         return Ok(Cancelled::Forbidden(status));
     }
     set_aside::naming(tx, job, tx.execute_on(1, CANCEL, &[&job])).await?;

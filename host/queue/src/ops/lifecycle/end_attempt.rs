@@ -1,4 +1,4 @@
-//! The operations that end an attempt: complete, fail, snooze, requeue and unclaim.
+//! The operations that end an attempt: complete, fail, snooze, continue, requeue and unclaim.
 //!
 //! Each is one `UPDATE` that takes effect only if the lease is still held. Its `$1`, `$2` and `$3` are the lease's job,
 //! fencing token and worker. All but unclaim also record the attempt.
@@ -49,6 +49,12 @@ const SNOOZE: Sql = sql!(
 const REQUEUE: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = 'pending', started_at = $4, lease_until = NULL
+    WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
+);
+
+const CONTINUE: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET status = 'pending', started_at = $4, lease_until = NULL, crashes = 0
     WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
 );
 
@@ -122,13 +128,14 @@ async fn drop_steps(tx: &dyn Tx, receipts: &[&Receipt]) -> Result<()> {
     Ok(())
 }
 
-/// running → failed or dead.
+/// running → failed or dead. The attempt counts, unless it has left the job stuck.
 pub(crate) async fn fail(tx: &dyn Tx, receipt: &Receipt, failure: &AttemptFailure) -> Result<AttemptWrite> {
+    let uncounted = u32::from(failure.outcome == Outcome::Stuck);
     let failed = FailedAttempt {
         job: receipt.lease.job,
         token: receipt.lease.token,
         worker: Some(receipt.lease.worker.as_str()),
-        attempt: receipt.attempt,
+        attempt: receipt.attempt.saturating_sub(uncounted),
         started_at: attempts::started_at(tx, receipt),
         error: &failure.error,
         next: failure.next,
@@ -158,6 +165,13 @@ pub(crate) async fn requeue(tx: &dyn Tx, receipt: &Receipt, error: Option<&str>)
     let Lease { job, token, worker } = &receipt.lease;
     let is_held = fence::update(tx, REQUEUE, &[job, token, worker, &attempts::started_at(tx, receipt)]).await?;
     record(tx, is_held, receipt, Outcome::Requeued, error).await
+}
+
+/// running → pending, keeping the job's place in claim order, so that a workflow continues in a new attempt.
+pub(crate) async fn continue_later(tx: &dyn Tx, receipt: &Receipt) -> Result<AttemptWrite> {
+    let Lease { job, token, worker } = &receipt.lease;
+    let is_held = fence::update(tx, CONTINUE, &[job, token, worker, &attempts::started_at(tx, receipt)]).await?;
+    record(tx, is_held, receipt, Outcome::Continued, None).await
 }
 
 /// running → pending or dead, for an attempt that a worker's crash interrupted.

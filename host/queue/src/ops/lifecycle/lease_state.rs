@@ -1,9 +1,9 @@
 //! Looks up the state of leases.
 
-use super::rules_column;
+use super::{resumed, rules_column};
 use crate::ops::query::job_row::{tags, trace_parent};
 use crate::sql::{Result, Row, Sql, Tx, sql};
-use crate::{HeldJob, JobType, Lease, LeaseState, Timestamp};
+use crate::{HeldJob, JobType, Lease, LeaseState, Resumed, Timestamp};
 
 /// Reads a job if the lease (`$1` to `$3`) on it is still held. `logged` is the size of the attempt's log in bytes,
 /// with each line counted as at least `$4`.
@@ -21,7 +21,10 @@ pub(crate) async fn states(tx: &dyn Tx, leases: &[Lease]) -> Result<Vec<LeaseSta
     let mut states = Vec::with_capacity(leases.len());
     for Lease { job, token, worker } in leases {
         let held = tx.first(HELD, &[job, token, worker, &HeldJob::MIN_LINE], |row| read(row, tx.now())).await?;
-        if let Some(held) = held.flatten() {
+        if let Some(mut held) = held.flatten() {
+            if held.has_steps {
+                held.resumed = resumed::of_job(tx, *job).await?;
+            }
             states.push(LeaseState::Held(Box::new(held)));
             continue;
         }
@@ -44,6 +47,7 @@ fn read(row: &dyn Row, now: Timestamp) -> Result<Option<HeldJob>> {
         started_at: row.get::<Option<_>>("started_at")?.unwrap_or(now),
         rules: rules_column::read(row)?,
         has_steps: row.get("has_steps")?,
+        resumed: Resumed::default(),
         group: row.get("group_key")?,
         tags: tags(row)?,
         trace_parent: trace_parent(row)?,

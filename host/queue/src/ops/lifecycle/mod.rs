@@ -1,7 +1,7 @@
 //! The SQL that moves a job between states and records its history.
 
 pub(crate) mod acted_on;
-mod aliases;
+pub(crate) mod aliases;
 mod assignment;
 pub(crate) mod attempts;
 mod awaited;
@@ -21,11 +21,14 @@ pub(crate) mod logs;
 pub(crate) mod replace;
 pub(crate) mod requests;
 pub(crate) mod rescue;
+pub(crate) mod resumed;
 pub(crate) mod retry;
+mod revive;
 pub(crate) mod rules_column;
 pub(crate) mod running;
 pub(crate) mod signals;
 pub(crate) mod steps;
+pub(crate) mod stuck;
 mod successors;
 mod target;
 mod unread_signals;

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::attempts::{self, Interrupted};
 use super::end_attempt::{self, FailedAttempt};
-use super::rules_column;
+use super::{resumed, rules_column};
 use crate::liveness::worker_file::Notes;
 use crate::liveness::workers::{StoppedWorker, Workers};
 use crate::ops::fleet::daemons;
@@ -256,8 +256,9 @@ async fn fail(tx: &dyn Tx, lost: &Lost, cause: LossCause) -> Result<Option<Statu
     let policy = &lost.rules.of_type.retry;
     let attempt = attempts.saturating_add(1);
     let error = cause.error(lost.worker.as_deref());
-    let earlier = if policy.by_outcome.is_empty() { Vec::new() } else { attempts::outcomes(tx, job).await? };
-    let tries = Tries { attempt, max_attempts, earlier: &earlier, warm: false };
+    let forgiven = resumed::of_job(tx, job).await?.forgiven;
+    let earlier = if policy.by_outcome.is_empty() { Vec::new() } else { attempts::outcomes(tx, job, forgiven).await? };
+    let tries = Tries { attempt, forgiven, max_attempts, earlier: &earlier, warm: false };
     let next = policy.after_failure(Outcome::Lost, tries, None, fastrand::f64());
 
     let failed = FailedAttempt {

@@ -1,16 +1,16 @@
 //! Manual retry: failed, dead, cancelled → pending.
 
 use super::target::Target;
-use super::{awaited, changes, dependencies, holders, steps, successors, wait_state};
+use super::{awaited, changes, dependencies, holders, revive, steps, stuck, successors, wait_state};
 use crate::model::manual_change::retry_detail;
 use crate::ops::set_aside;
 use crate::policy::rerun;
 use crate::sql::{Result, Sql, Tx, sql};
-use crate::{BulkResult, DropSteps, Event, Id, JobRef, Retried, Status, limit_after_retry};
+use crate::{BulkResult, DropSteps, Event, Id, JobRef, Retried, Status};
 
 const RETRY: Sql = sql!(
     r#"
-    UPDATE "jobs" SET status = 'pending', scheduled_at = $now, max_attempts = $2, completed_at = NULL, start_by = NULL,
+    UPDATE "jobs" SET status = 'pending', scheduled_at = $now, completed_at = NULL, start_by = NULL,
         cancelled_by = NULL, acted_on = false, deferred = false
     WHERE seq = $1"#
 );
@@ -47,7 +47,7 @@ pub(crate) async fn many(tx: &dyn Tx, jobs: &[JobRef], from: &[Status], steps: &
 }
 
 async fn retry(tx: &dyn Tx, target: Option<Target>, steps: &DropSteps) -> Result<Retried> {
-    let Some(Target { job, id, status, attempts, max_attempts, .. }) = target else {
+    let Some(Target { job, id, status, .. }) = target else {
         return Ok(Retried::NotFound);
     };
     if status.after(Event::Retry).is_none() {
@@ -64,9 +64,13 @@ async fn retry(tx: &dyn Tx, target: Option<Target>, steps: &DropSteps) -> Result
         return Ok(refusal);
     }
 
+    revive::exclude_repeated(tx, job, &id, steps).await?;
     steps::drop_for_retry(tx, job, steps).await?;
-    let max_attempts = limit_after_retry(max_attempts, attempts);
-    set_aside::naming(tx, job, tx.execute_on(1, RETRY, &[&job, &max_attempts])).await?;
+    set_aside::naming(tx, job, tx.execute_on(1, RETRY, &[&job])).await?;
+    stuck::forget(tx, job).await?;
+    if status == Status::Cancelled {
+        revive::descendants(tx, job, &id).await?;
+    }
     // If the job's handler was waiting for other jobs, remove the dependencies that the wait added, because the next
     // attempt may not wait for those jobs. If it does wait for them, the dependencies are added again.
     awaited::release(tx, job).await?;

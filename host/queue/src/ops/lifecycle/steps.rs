@@ -50,6 +50,19 @@ const FINISH: Sql = sql!(
     "WHERE seq = $1 AND name = $2 AND finished_at IS NULL AND waits_for IS NULL"
 );
 
+/// Stores the marker of a patch with the value `$8`. The other parameters are those of [`BEGIN`].
+const STORE_PATCH: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__steps" AS step (seq, name, position, begun, attempt, lease, begun_at, digest, parent_step, finished_at,
+        value, turn)
+    VALUES ($1, $2, $3, 0, $4, $5, $now, $6, $7, $now, $8, "#,
+    next_turn!(),
+    ") ON CONFLICT (seq, name) DO UPDATE SET lease = $5 WHERE step.begun = 0 AND step.waits_for IS NULL"
+);
+
+const DROP_PATCHES: Sql =
+    sql!(r#"DELETE FROM "jobs__steps" WHERE seq = $1 AND name = ANY ($2) AND begun = 0 AND waits_for IS NULL"#);
+
 /// Stores the final failure of an open step.
 const FAIL: Sql = sql!(
     r#"UPDATE "jobs__steps" SET error = $3, details = $4, failures = failures + 1, finished_at = $now, turn = "#,
@@ -126,6 +139,28 @@ pub(crate) async fn begin(tx: &dyn Tx, step: &StepBegin) -> Result<StepWrite> {
     if tx.execute(BEGIN, row).await? == 0 && tx.exists(IN_BACKOFF, &[job, &name]).await? {
         return Ok(StepWrite::NotDue);
     }
+    Ok(StepWrite::Done)
+}
+
+pub(crate) async fn store_patch(tx: &dyn Tx, marker: &StepBegin) -> Result<StepWrite> {
+    let StepBegin { lease, attempt, digest, name, parent, position } = marker;
+    match lock(tx, lease).await? {
+        None => return Ok(StepWrite::LeaseLost),
+        Some(false) => mark(tx, lease.job).await?,
+        Some(true) => {}
+    }
+    let parent = parent.as_deref().map(AnyText);
+    let row: Params<'_> =
+        &[&lease.job, &AnyText(name), position, attempt, &lease.token, digest, &parent, &Blob(b"true")];
+    tx.execute(STORE_PATCH, row).await?;
+    Ok(StepWrite::Done)
+}
+
+pub(crate) async fn drop_patches(tx: &dyn Tx, lease: &Lease, markers: &[String]) -> Result<StepWrite> {
+    if lock(tx, lease).await?.is_none() {
+        return Ok(StepWrite::LeaseLost);
+    }
+    tx.execute(DROP_PATCHES, &[&lease.job, &column(markers, |marker| AnyText(marker))]).await?;
     Ok(StepWrite::Done)
 }
 

@@ -7,13 +7,13 @@ use crate::{CancelledBy, Id, JobRef, Status, Timestamp};
 
 const BY_ID: Sql = sql!(
     r#"
-    SELECT seq, id, type, status, lease, attempts, max_attempts, started_at, cancelled_by, created_at, scheduled_at, start_by
+    SELECT seq, id, type, status, lease, attempts, started_at, cancelled_by, created_at, scheduled_at, start_by
     FROM "jobs" WHERE id = $1 {postgres: FOR NO KEY UPDATE}"#
 );
 
 const BY_SEQ: Sql = sql!(
     r#"
-    SELECT seq, id, type, status, lease, attempts, max_attempts, started_at, cancelled_by, created_at, scheduled_at, start_by
+    SELECT seq, id, type, status, lease, attempts, started_at, cancelled_by, created_at, scheduled_at, start_by
     FROM "jobs" WHERE seq = $1 {postgres: FOR NO KEY UPDATE}"#
 );
 
@@ -24,7 +24,6 @@ pub(crate) struct Target {
     pub(crate) status: Status,
     pub(crate) token: i64,
     pub(crate) attempts: u32,
-    pub(crate) max_attempts: Option<u32>,
     pub(crate) started_at: Option<Timestamp>,
     pub(crate) cancelled_by: Option<CancelledBy>,
     pub(crate) timing: Timing,
@@ -48,7 +47,6 @@ impl Target {
             status: row.get("status")?,
             token: row.get("lease")?,
             attempts: row.get("attempts")?,
-            max_attempts: row.get("max_attempts")?,
             started_at: row.get("started_at")?,
             cancelled_by: row.get("cancelled_by")?,
             timing: timing(row)?,

@@ -60,13 +60,14 @@ pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Waits> {
     Ok(Waits::new(unfinished, awaited, signals::of_job(tx, id).await?, tx.now()))
 }
 
-/// Reopens the steps and waits that [`rerun::is_reopened`] selects, and ends all backoffs. The caller must have locked
+/// Reopens the steps and waits that [`rerun::reopened`] selects, and ends all backoffs. The caller must have locked
 /// `job`, whose id is `id`.
 pub(super) async fn reopen(tx: &dyn Tx, job: JobRef, id: &Id) -> Result<()> {
     let steps = steps::of_job(tx, id).await?;
+    let reopened = rerun::reopened(&steps);
     let mut names = Vec::new();
     for step in &steps {
-        let is_reopened = rerun::is_reopened(&steps, step);
+        let is_reopened = reopened.contains(step.name.as_str());
         if is_reopened && step.is_wait() {
             names.push(&step.name);
         } else if is_reopened || step.wait == Some(WaitKind::Backoff) {
@@ -77,7 +78,7 @@ pub(super) async fn reopen(tx: &dyn Tx, job: JobRef, id: &Id) -> Result<()> {
         return Ok(());
     }
     for (name, ids) in awaited_ids(tx, id).await? {
-        // A wait for a deleted job would be refused, so its stored outcome is the only one that it can have.
+        // Only the stored outcome has the result of a job that has been deleted since.
         if names.contains(&&name) && links(tx, &ids).await?.len() == ids.len() {
             tx.execute(REOPEN_WAIT, &[&job, &AnyText(&name)]).await?;
         }

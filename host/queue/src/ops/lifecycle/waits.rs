@@ -224,7 +224,7 @@ async fn outcome(
             let value = signals::value(tx, request.lease.job, name).await?;
             Some(value.map_or(WaitOutcome::TimedOut, WaitOutcome::Signal))
         }
-        WaitCondition::Jobs(requested) => awaited::results(tx, requested, candidates.ids(index)).await?,
+        WaitCondition::Jobs(requested) => awaited::results(tx, requested, candidates, index).await?,
     })
 }
 
@@ -264,7 +264,7 @@ async fn suspend(tx: &dyn Tx, request: &StepWait, candidates: &Candidates) -> Re
     let StepWait { lease, attempt, waits, .. } = request;
     tx.execute(SUSPEND, &[&lease.job, &column(waits, |wait| AnyText(&wait.name)), attempt, &lease.token]).await?;
     if wait::is_blocked_by_jobs(request) {
-        awaited::block(tx, lease.job, candidates.ids(0)).await
+        awaited::block(tx, lease.job, candidates).await
     } else {
         awaited::race(tx, lease.job, candidates).await
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::liveness::started::StartNotes;
 use crate::ops::indexes::{from_index, of_unblocked};
+use crate::ops::lifecycle::stuck;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Counts, Outlook, Overview, Status, Timestamp, TypeOverview};
 
@@ -110,5 +111,8 @@ pub(crate) async fn backlog(tx: &dyn Tx, notes: Option<&StartNotes<'_>>) -> Resu
         }
     };
     tx.run(LEASED, &[], Some(&mut leased)).await?;
+    for (job_type, count) in stuck::counts(tx).await? {
+        types.entry(job_type).or_default().stuck = count;
+    }
     Ok(types.into_iter().map(|(job_type, found)| TypeOverview { job_type, ..found }).collect())
 }

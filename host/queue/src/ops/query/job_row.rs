@@ -14,6 +14,25 @@ macro_rules! stopped_at_wait {
 }
 pub(super) use stopped_at_wait;
 
+/// The expression for [`Job::forgiven`], over a row that is named `job`.
+macro_rules! forgiven {
+    () => {
+        r#"coalesce(CASE WHEN job.has_steps THEN (
+               SELECT step.attempt - 1 FROM "jobs__steps" AS step {sqlite: INDEXED BY "jobs__turns"}
+               WHERE step.seq = job.seq AND step.turn IS NOT NULL ORDER BY step.turn DESC LIMIT 1) END, 0)"#
+    };
+}
+pub(crate) use forgiven;
+
+/// The expression for [`Job::stuck_since`], over a row that is named `job`.
+macro_rules! stuck_since {
+    () => {
+        r#"CASE WHEN job.has_steps AND job.status = 'failed' THEN (
+               SELECT since FROM "jobs__stuck" WHERE seq = job.seq AND lease = job.lease) END"#
+    };
+}
+pub(super) use stuck_since;
+
 /// Selects the columns that [`read`] needs. `whole` reads them in full. `summary` leaves out the payload and the
 /// result, and shortens the error. `preview` is a summary with the first 300 characters of the payload.
 macro_rules! select_job {
@@ -39,6 +58,10 @@ macro_rules! select_job {
              blocked, cancelled_by, enqueued_by, ",
             super::job_row::stopped_at_wait!(),
             " AS stopped_at_wait, ",
+            super::job_row::forgiven!(),
+            " AS forgiven, ",
+            super::job_row::stuck_since!(),
+            " AS stuck_since, ",
             $large,
             r#" FROM "jobs" AS job "#
         )
@@ -61,6 +84,8 @@ pub(super) fn read(row: &dyn Row) -> Result<Job> {
         cancelled_by: row.get("cancelled_by")?,
         priority: row.get("priority")?,
         attempts: row.get("attempts")?,
+        forgiven: row.get("forgiven")?,
+        stuck_since: row.get("stuck_since")?,
         crashes: row.get("crashes")?,
         max_attempts: row.get("max_attempts")?,
         timeout: row.get("timeout_ms")?,

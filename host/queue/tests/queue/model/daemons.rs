@@ -104,6 +104,7 @@ impl Daemons {
             lease: settings.lease(),
             rules,
             worker: WorkerName::new(format!("worker{daemon}")),
+            changes: 0,
         }
     }
 

@@ -122,6 +122,11 @@ fn work(swarm: &mut Swarm, spec: BoxedStrategy<Spec>) -> BoxedStrategy<Operation
     let next = select(vec![Next::Dead, Next::Retry(Duration::ZERO), Next::Dead, Next::Retry(MINUTE)]);
     let fail = (select(vec![Outcome::Failed, Outcome::Trapped, Outcome::Trapped]), next, swarm.option(Just(())))
         .prop_map(|(outcome, next, hold)| Work::Fail { outcome, next, holds_group: hold.is_some() });
+    let stuck = select(vec![Duration::ZERO, MINUTE]).prop_map(|delay| Work::Fail {
+        outcome: Outcome::Stuck,
+        next: Next::Retry(delay),
+        holds_group: false,
+    });
     let next_try =
         select(vec![NextTry::Never, NextTry::After(Duration::ZERO), NextTry::After(MINUTE), NextTry::Snooze(MINUTE)]);
     let step = prop_oneof![
@@ -129,10 +134,10 @@ fn work(swarm: &mut Swarm, spec: BoxedStrategy<Spec>) -> BoxedStrategy<Operation
     .prop_map(|(name, finishes, jobs)| Work::Step { name, finishes, follow_ups: jobs.unwrap_or_default() }),
             2 => (0..3_u8, next_try).prop_map(|(name, next)| Work::FailStep { name, next }),
         ];
-    let others = [Work::Snooze, Work::Requeue, Work::Unclaim, Work::ExpireClaimed, Work::Heartbeat];
+    let others = [Work::Snooze, Work::Requeue, Work::Continue, Work::Unclaim, Work::ExpireClaimed, Work::Heartbeat];
     let mut work = vec![(swarm.0.u32(1..6), complete.boxed()), (4, fail.boxed())];
     work.extend(swarm.some(others.map(|other| (1, Just(other).boxed()))));
-    work.extend(swarm.some([(4, step.boxed())]));
+    work.extend(swarm.some([(4, step.boxed()), (2, stuck.boxed())]));
     (pick(), prop::bool::weighted(0.85), Union::new_weighted(work))
         .prop_map(|(lease, is_valid, work)| Operation::Work { lease, is_valid, work })
         .boxed()

@@ -105,6 +105,13 @@ impl Oracle {
         found.any(|(_, creator)| has_grant || creator.is_some() && *creator == job.enqueued_by)
     }
 
+    /// Returns whether `job` was a child of `reader`, or shared with it, until someone else replaced it.
+    pub(super) fn is_gone(&self, job: &Job, reader: &Id) -> bool {
+        let found = self.known[reader].waits.holders.values().flatten().filter(|(id, _)| *id == job.id);
+        let creators: Vec<&Id> = found.filter_map(|(_, creator)| creator.as_ref()).collect();
+        !creators.is_empty() && job.enqueued_by.as_ref().is_none_or(|now| now != reader && !creators.contains(&now))
+    }
+
     /// Checks the rows `after` an operation.
     pub(super) fn check(&mut self, fact: &Fact, after: Vec<Job>, now: Timestamp) -> Checked {
         let before = std::mem::replace(&mut self.jobs, after);
@@ -224,7 +231,8 @@ impl Oracle {
                     for new in follow_ups.iter().filter(|new| new.key.is_none()) {
                         ensure!(self.job(&new.id).is_some(), "I21: the follow-up {} doesn't exist", new.id);
                     }
-                    let holders = self.record_parents(follow_ups, before);
+                    let mut holders = self.record_parents(follow_ups, before);
+                    holders.extend(follow_ups.iter().filter_map(|new| Some(self.job(&new.id)?.id.clone())));
                     if let Work::Step { name, .. } = work {
                         self.record_holders(job, format!("step{name}"), holders);
                     }
@@ -409,7 +417,9 @@ impl Oracle {
         let token = job.lease.token;
         match work {
             _ if !is_written => {}
-            Work::Complete { .. } | Work::Fail { .. } | Work::Snooze | Work::Requeue => known.ended.push(token),
+            Work::Complete { .. } | Work::Fail { .. } | Work::Snooze | Work::Requeue | Work::Continue => {
+                known.ended.push(token)
+            }
             Work::Unclaim | Work::ExpireClaimed => {}
             Work::Heartbeat | Work::Step { .. } | Work::FailStep { .. } | Work::Wait { .. } => {
                 _ = known.begun.insert(token)

@@ -130,6 +130,7 @@ pub(super) enum Work {
     Fail { outcome: Outcome, next: Next, holds_group: bool },
     Snooze,
     Requeue,
+    Continue,
     Unclaim,
     ExpireClaimed,
     Heartbeat,

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_harness::Backend;
+use jobq_queue::policy::wait::Candidate;
 use jobq_queue::{
     AttemptFailure, AttemptWrite, Cancelled, Cascade, Claimed, Claims, Dependency, Digest, DropSteps, Edit, Edited,
     Filter, Group, HookAdvance, HookState, Id, Job, JobRef, JobType, Key, KeyedResponse, ManualClock, NamedWait,
@@ -325,6 +326,7 @@ impl Run {
                 reply => reply != WaitReply::LeaseLost,
             },
             Work::Requeue => store.requeue(end).await? == AttemptWrite::Done,
+            Work::Continue => store.continue_later(WriteContext::local(), end).await? == AttemptWrite::Done,
             // A worker unclaims or expires a claimed job only before its handler starts.
             Work::Unclaim | Work::ExpireClaimed if self.oracle.has_begun(&job) => return Ok(Fact::Nothing),
             Work::Unclaim => store.unclaim(vec![lease]).await.map(|()| self.oracle.holds(&job))?,
@@ -382,7 +384,7 @@ impl Run {
 
     fn receipt(&self, job: &Claimed) -> Receipt {
         let digest = self.versions.get(&job.job_type).copied();
-        Receipt { digest, ..receipt(job) }
+        Receipt { digest, was_stuck: job.resumed.stuck_since.is_some(), ..receipt(job) }
     }
 
     async fn begin_step(&mut self, job: &Claimed, name: u8) -> Checked<StepWrite> {
@@ -418,16 +420,27 @@ impl Run {
         let is_child = |other: &Job| other.enqueued_by.as_ref() == Some(&job.id);
         let is_dependency = |other: &Job| self.oracle.is_dependency(&other.id, &job.id);
         let may_read_holder = |other: &Job| self.oracle.may_read_holder(other, &job.id, may_read);
-        let is_related = |other: &&Job| is_child(other) || is_dependency(other) || may_read_holder(other);
+        let is_related = |other: &&Job| {
+            is_child(other) || is_dependency(other) || may_read_holder(other) || self.oracle.is_gone(other, &job.id)
+        };
         let related = all.iter().rev().filter(|other| other.id != job.id).filter(is_related).cloned();
-        let jobs: Vec<Job> = related.chain(other.and_then(|pick| pick.of(&all))).collect();
-        let is_readable = |other: &Job| is_child(other) || may_read_holder(other) || may_read && is_dependency(other);
+        let mut jobs: Vec<Job> = related.chain(other.and_then(|pick| pick.of(&all))).collect();
+        let is_gone = |other: &Job| self.oracle.is_gone(other, &job.id);
+        let is_readable = |other: &Job| {
+            is_gone(other) || is_child(other) || may_read_holder(other) || may_read && is_dependency(other)
+        };
         let is_allowed = jobs.iter().all(is_readable);
-        let children = jobs.iter().filter(|other| !is_dependency(other)).map(|other| other.id.clone()).collect();
+        let present: Vec<Job> = jobs.iter().filter(|other| !is_gone(other)).cloned().collect();
+        let children = present.iter().filter(|other| !is_dependency(other)).map(|other| other.id.clone()).collect();
+        for other in jobs.iter_mut().filter(|other| is_gone(other)) {
+            other.status = Status::Cancelled;
+            other.result = None;
+            other.error = Some(Candidate::GONE.to_owned());
+        }
         let ids = jobs.iter().map(|other| other.id.clone()).collect();
         let reply = self.request(job, &name, WaitCondition::Jobs(ids), may_read).await?;
         if matches!(reply, WaitReply::Done(..)) && !self.oracle.waits(&job.id).has_ended(&name) {
-            jobs.iter().for_each(|other| self.oracle.revivals.acted_on(other, &job.id, job.lease.token));
+            present.iter().for_each(|other| self.oracle.revivals.acted_on(other, &job.id, job.lease.token));
         }
         let waits = self.oracle.waits(&job.id);
         match &reply {

@@ -19,7 +19,7 @@ pub(super) struct Waits {
     outcomes: BTreeMap<String, Vec<u8>>,
     /// The children that the job is waiting for.
     pub(super) awaited: BTreeSet<Id>,
-    /// The jobs that held the keys of each step's follow-ups, each with its creator if that has the job's own type.
+    /// Each step's follow-ups and the jobs that held their keys, each with its creator if that has the job's own type.
     pub(super) holders: BTreeMap<String, Vec<(Id, Option<Id>)>>,
     suspension: Option<Suspension>,
     /// Whether the job may have signals that the oracle hasn't tracked, because it superseded another job or was itself

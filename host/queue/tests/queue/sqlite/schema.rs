@@ -399,6 +399,7 @@ fn every_table_is_strict() {
             "jobs__set_aside",
             "jobs__signals",
             "jobs__steps",
+            "jobs__stuck",
             "jobs__tenants",
             "jobs__types",
             "jobs__usage",

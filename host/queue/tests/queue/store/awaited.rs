@@ -259,7 +259,7 @@ fn replacing_child() -> NewJob {
 }
 
 #[test]
-async fn a_child_that_someone_else_overwrites_wakes_its_parent_with_a_refusal() {
+async fn a_child_that_someone_else_overwrites_is_reported_to_its_parent_as_cancelled() {
     for is_by_a_handler in [false, true] {
         let queue = Queue::fresh();
         let other = queue.running().await;
@@ -273,9 +273,8 @@ async fn a_child_that_someone_else_overwrites_wakes_its_parent_with_a_refusal() 
         }
 
         let parent = queue.claim(1).await.remove(0);
-        for reader in [&parent, &other] {
-            assert!(refusal(wait(&queue, reader, &ids[..1]).await).contains("replaced"));
-        }
+        assert_eq!(jobs(wait(&queue, &parent, &ids[..1]).await)[0]["status"], "cancelled");
+        refusal(wait(&queue, &other, &ids[..1]).await);
         assert_eq!(queue.job(&ids[1]).await.enqueued_by.as_ref(), Some(&parent.id), "the other child is still its own");
         queue.store.cancel(WriteContext::local(), &parent.id).await.unwrap();
         assert_eq!(queue.job(&ids[0]).await.status, Status::Pending, "it is no longer cancelled with the parent");

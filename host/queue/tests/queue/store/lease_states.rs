@@ -20,6 +20,7 @@ async fn a_lease_that_holds_names_its_job_and_attempt() {
         id,
         job_type: JobType::parse("work").unwrap(),
         attempt: 1,
+        resumed: jobq_queue::Resumed::default(),
         max_attempts: Some(7),
         timeout: Some(HOUR),
         scheduled_at: claimed.scheduled_at,

@@ -62,6 +62,7 @@ mod unclaim;
 mod usage;
 mod versions;
 mod waiting_types;
+mod workflows;
 
 use std::any::Any;
 use std::sync::Arc;
@@ -272,7 +273,15 @@ pub(crate) fn claim(name: &str, slots: usize) -> Claim {
 
 pub(crate) fn claim_under(name: &str, slots: usize, rules: TypeRules) -> Claim {
     let rules = Arc::new([(job_type(name), rules)].into());
-    Claim { wants: vec![want(name, slots)], slots, turns: Default::default(), lease: HOUR, rules, worker: tester() }
+    Claim {
+        wants: vec![want(name, slots)],
+        slots,
+        turns: Default::default(),
+        lease: HOUR,
+        rules,
+        worker: tester(),
+        changes: 0,
+    }
 }
 
 /// Returns how long until the type `name` has another job, according to `claims`. Returns `Err` if the claim didn't
@@ -313,6 +322,7 @@ pub(crate) fn receipt(claimed: &Claimed) -> Receipt {
         lease: claimed.lease.clone(),
         job_type: claimed.job_type.clone(),
         scheduled_at: claimed.scheduled_at,
+        was_stuck: false,
         attempt: claimed.attempt,
         duration: Duration::ZERO,
         fuel: Some(1_000),

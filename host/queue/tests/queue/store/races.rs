@@ -137,7 +137,7 @@ async fn replacing_a_job_of_a_race_wakes_its_creator() {
     let successor = NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, ..child() };
     queue.store.enqueue(WriteContext::local(), vec![successor]).await.unwrap();
     let reply = queue.store.wait(WriteContext::local(), first_of(&woken(&queue).await, waits)).await.unwrap();
-    assert!(matches!(reply, WaitReply::Refused(_)), "{reply:?}");
+    assert_eq!(super::awaited::jobs(reply)[0]["status"], "cancelled");
 }
 
 #[test]

@@ -241,6 +241,7 @@ async fn an_overview_counts_by_type_and_reports_since_when_jobs_are_due() {
         job_type: "work".into(),
         counts: Counts::from([(Status::Pending, 3)]),
         due: 2,
+        stuck: 0,
         oldest_due: Some(due),
     };
     assert_eq!(types[4..], [work]);

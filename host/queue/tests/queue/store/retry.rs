@@ -47,16 +47,15 @@ async fn other_states_cannot_be_retried() {
 }
 
 #[test]
-async fn a_retry_allows_at_least_one_more_attempt() {
-    // Each case has the job's own limit before and after the retry. The job has used one attempt.
-    for (own, after) in [(Some(1), Some(2)), (Some(5), Some(5)), (None, None)] {
+async fn a_retry_allows_another_attempt_and_keeps_the_jobs_limit() {
+    for own in [Some(1), Some(5), None] {
         let queue = Queue::fresh();
         queue.add(NewJob { max_attempts: own, ..job("work") }).await;
         let claimed = queue.claim(1).await.remove(0);
         queue.store.fail(WriteContext::local(), receipt(&claimed), failure(Next::Dead)).await.unwrap();
         queue.store.retry(WriteContext::local(), &claimed.id, DropSteps::None).await.unwrap();
         let again = queue.claim(1).await.remove(0);
-        assert_eq!((again.attempt, again.max_attempts), (2, after), "{own:?}");
+        assert_eq!((again.attempt, again.max_attempts), (2, own), "{own:?}");
     }
 }
 

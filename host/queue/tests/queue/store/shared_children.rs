@@ -108,8 +108,8 @@ async fn whoever_replaces_a_shared_child_takes_it_from_every_parent() {
         .unwrap();
 
     let [first, second] = queue.claim(9).await.try_into().unwrap();
-    assert!(refusal(wait(&queue, &first, &first_ids).await).contains("replaced"));
-    assert!(refusal(wait(&queue, &second, &second_ids).await).contains("replaced"));
+    assert_eq!(jobs(wait(&queue, &first, &first_ids).await)[0]["status"], "cancelled");
+    assert_eq!(jobs(wait(&queue, &second, &second_ids).await)[0]["status"], "cancelled");
     let again = queue.running().await;
     let ids = spawn(&queue, &again, vec![child()]).await;
     assert!(refusal(wait(&queue, &again, &ids).await).contains("`read_results`"));

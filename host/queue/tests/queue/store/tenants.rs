@@ -7,6 +7,7 @@ use jobq_queue::{
     StoreError, Tenant, TenantCreation, TenantName, TenantUpdate, TypeLimits, WriteContext,
 };
 
+use super::awaited::{jobs, spawn, suspend, wait};
 use super::deployments::deployment;
 use super::limits::max_running;
 use super::put_schedule::new_schedule;
@@ -191,4 +192,17 @@ async fn a_hook_misses_no_death_after_the_newest_incidents_were_erased() {
     queue.kill_one("work").await;
     let incidents = queue.pending_events().await.incidents;
     assert_eq!(Vec::from_iter(incidents.iter().map(|incident| incident.job_type.as_str())), ["work"]);
+}
+
+#[test]
+async fn a_wait_reports_an_erased_child_as_cancelled() {
+    let queue = Queue::fresh();
+    queue.sign_up("acme").await;
+    let parent = queue.running().await;
+    let ids = spawn(&queue, &parent, vec![job("acme.mail")]).await;
+    suspend(&queue, &parent, &ids).await;
+
+    queue.erase("acme").await;
+    let woken = queue.claim(1).await.remove(0);
+    assert_eq!(jobs(wait(&queue, &woken, &ids).await)[0]["status"], "cancelled");
 }
