@@ -148,12 +148,12 @@ impl AttemptHandle {
     }
 
     /// Stops counting time against the attempt's timeout, from `start` until the result is dropped. All pauses together
-    /// postpone the deadline by at most `limit`. They don't delay a cancellation or a stop.
+    /// postpone the deadline by at most the highest `limit` so far. They don't delay a cancellation or a stop.
     pub fn pause_clock(&self, start: Instant, limit: Duration) -> ClockPause<'_> {
         let mut pauses = self.pauses.lock();
         pauses.holders += 1;
         pauses.current.get_or_insert(start);
-        pauses.limit = limit;
+        pauses.limit = pauses.limit.max(limit);
         ClockPause(self)
     }
 
@@ -230,8 +230,9 @@ mod tests {
         drop(overlapping);
         assert!(handle.postponed(now) <= Instant::now());
 
-        let _limited = handle.pause_clock(now, Duration::ZERO);
-        assert_eq!(handle.postponed(now), now);
+        let limited = AttemptHandle::default();
+        let _pause = limited.pause_clock(now, Duration::ZERO);
+        assert_eq!(limited.postponed(now), now);
     }
 
     #[test]

@@ -58,6 +58,7 @@ pub use self::script::language::{EngineSource, Language};
 pub use self::script::restore::Note;
 pub use self::script::variables::Variables;
 pub use self::services::Services;
+pub use self::services::continuation::{Continuation, Spent, Standing};
 pub use self::services::follow_ups::{FollowUp, FollowUpError, FollowUps, Owner};
 pub use self::services::memory_steps::{MemoryStep, MemorySteps};
 pub use self::services::replay::{Patch, Replay};
@@ -66,4 +67,4 @@ pub use self::services::steps::{
     Begin, RecordedStep, Refusal, StepError, StepFailure, StepLimits, StepRetry, StepState, Steps, Wait, WaitFor,
     WaitMode, Waited,
 };
-pub use self::services::waits::{AwaitedJob, FinalStatus, FirstWait, WaitOutcome};
+pub use self::services::waits::{AwaitedJob, FinalStatus, FirstWait, OtherWaits, WaitOutcome};

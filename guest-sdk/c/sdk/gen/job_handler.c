@@ -81,6 +81,9 @@ extern int32_t __wasm_import_jobq_handler_workflow_patched(uint8_t *, size_t, in
 __attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("abort")))
 extern void __wasm_import_jobq_handler_workflow_abort(uint8_t *, size_t);
 
+__attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("diverge")))
+extern void __wasm_import_jobq_handler_workflow_diverge(uint8_t *, size_t);
+
 __attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("wait-for-first")))
 extern void __wasm_import_jobq_handler_workflow_wait_for_first(uint8_t *, size_t, uint8_t *);
 
@@ -1148,6 +1151,10 @@ bool jobq_handler_workflow_patched(job_handler_string_t *id, job_handler_string_
 
 void jobq_handler_workflow_abort(job_handler_string_t *message) {
   __wasm_import_jobq_handler_workflow_abort((uint8_t *) (*message).ptr, (*message).len);
+}
+
+void jobq_handler_workflow_diverge(job_handler_string_t *message) {
+  __wasm_import_jobq_handler_workflow_diverge((uint8_t *) (*message).ptr, (*message).len);
 }
 
 void jobq_handler_workflow_wait_for_first(jobq_handler_workflow_list_wait_t *waits, jobq_handler_workflow_first_wait_t *ret) {

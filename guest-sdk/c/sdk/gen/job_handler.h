@@ -230,7 +230,8 @@ typedef struct jobq_handler_workflow_step_state_t {
 #define JOBQ_HANDLER_WORKFLOW_STEP_STATE_FINISHED 1
 // The step has failed, and won't be tried again.
 #define JOBQ_HANDLER_WORKFLOW_STEP_STATE_FAILED 2
-// The next try isn't due yet. Wait for the step's `backoff`, and then call `begin` again.
+// The next try isn't due yet, or is left to the next attempt, for example because this one has used half of its
+// time. Wait for the step's `backoff`, and then call `begin` again.
 #define JOBQ_HANDLER_WORKFLOW_STEP_STATE_BACKOFF 3
 
 // When a step that has failed is tried again.
@@ -273,7 +274,8 @@ typedef struct jobq_handler_workflow_condition_t {
 // 
 // Each job must have been created by a finished step of this job, or be a dependency of this job whose type is
 // listed in `read_results`. Any other id is `invalid`, and so is a job that waits for this one. At most 10,000
-// ids are allowed. The results count towards the size limit for all steps of the job.
+// ids are allowed. The results count towards the size limit for all steps of the job. A child that someone has
+// replaced or deleted is reported as cancelled.
 #define JOBQ_HANDLER_WORKFLOW_CONDITION_JOBS 2
 // That the next try of the step with the wait's name is due. The outcome is `elapsed`, and isn't stored.
 #define JOBQ_HANDLER_WORKFLOW_CONDITION_BACKOFF 3
@@ -360,7 +362,7 @@ typedef struct jobq_handler_types_job_t {
   job_handler_string_t   payload;
   // The number of this attempt, starting at 1.
   uint32_t   attempt;
-  // The number of attempts after which the job is dead.
+  // The number of the attempt after which the job is dead. It rises whenever a later attempt finishes a step.
   uint32_t   max_attempts;
 } jobq_handler_types_job_t;
 
@@ -485,16 +487,20 @@ extern void jobq_handler_workflow_reach(job_handler_list_string_t *names);
 // Returns whether the job takes the new branch of a change to its workflow. That is false if earlier attempts went
 // past this place without the call, and true otherwise. Every call with the same `id` in a job has the same answer.
 // 
-// `parent` is as in `begin`. A true answer is stored as the step `patch:ID`, which a replay needn't reach.
+// `parent` is as in `begin`. A true answer is stored as the step `patch:ID`. A replay needn't ask again. If it goes
+// on to new work without asking, and nothing else has begun since the answer, that step is deleted.
 extern bool jobq_handler_workflow_patched(job_handler_string_t *id, job_handler_string_t *maybe_parent);
 // Ends the attempt, and makes the job dead with this error. For a mistake that the handler must not catch, such as
 // a value that the SDK can't serialize.
 extern void jobq_handler_workflow_abort(job_handler_string_t *message);
+// Ends the attempt as one that has left its history, with this error. For a stored outcome that the handler can't
+// use, such as a value of another type.
+extern void jobq_handler_workflow_diverge(job_handler_string_t *message);
 // Waits until the first of several waits is over. Later attempts get the same winner. The others keep running, and
 // may be passed to a later call. Only a `backoff` may be awaited inside a step.
 // 
-// Until one is over, the call doesn't return: the host ends the attempt as snoozed, so a handler can't ignore the
-// wait. Nothing is unwound or flushed, and open steps are interrupted.
+// Until one is over, the call doesn't return: the host ends the attempt as snoozed or continued, so a handler can't
+// ignore the wait. Nothing is unwound or flushed, and open steps are interrupted.
 extern void jobq_handler_workflow_wait_for_first(jobq_handler_workflow_list_wait_t *waits, jobq_handler_workflow_first_wait_t *ret);
 // Like `wait-for-first`, but doesn't suspend the job. For a handler that has other work to do meanwhile.
 extern void jobq_handler_workflow_poll_waits(jobq_handler_workflow_list_wait_t *waits, jobq_handler_workflow_polled_t *ret);

@@ -28,8 +28,10 @@ pub struct Call {
     pub payload: String,
     /// The number of this attempt; the first is 1.
     pub attempt: u32,
-    /// The number of attempts after which the job is dead.
+    /// The number of the attempt after which the job is dead, unless it finishes another step.
     pub max_attempts: u32,
+    /// Whether an earlier attempt has started, even one that wasn't counted.
+    pub has_started: bool,
     /// When the job was enqueued.
     pub enqueued_at: SystemTime,
     /// When this attempt was due.
@@ -45,13 +47,21 @@ pub struct Call {
 }
 
 /// Lets an attempt share its instance, one after another, with the attempts that have the same plugin, job type, limits,
-/// grants and `Reuse`. Only a job's first attempt takes an instance that has been used.
+/// grants and `Reuse`. Only a job's first attempt takes an instance that has been used, and only if it isn't the last.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reuse {
     /// The digest of the handler's version. Two versions of a deployment have the same plugin if their code is the same.
     pub version: Option<[u8; 32]>,
     /// The job's group. Jobs without one share instances with each other.
     pub group: Option<String>,
+}
+
+impl Call {
+    /// Returns whether the attempt may take an instance that has been used. What earlier jobs have left there can make
+    /// it fail, so there must be another attempt, and that one needs a fresh instance.
+    pub(crate) const fn may_start_warm(&self) -> bool {
+        !self.has_started && self.attempt < self.max_attempts
+    }
 }
 
 impl From<Call> for Job {

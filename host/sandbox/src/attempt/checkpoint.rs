@@ -76,6 +76,14 @@ fn check(host: &mut Host) -> Result<Next, Halt> {
     Ok(Next::Yield)
 }
 
+fn before_call(store: &mut StoreContextMut<'_, Host>) -> wasmtime::Result<Next> {
+    // A host function gets only the store's data, and so can't ask for the fuel itself.
+    if store.data().attempt.fuel_left.is_some() {
+        store.data_mut().attempt.fuel_left = store.get_fuel().ok();
+    }
+    checkpoint(store.data_mut())
+}
+
 struct BeforeHostCall;
 
 // This is implemented without `#[async_trait]`, which would allocate twice per host call. The common path returns a
@@ -90,8 +98,7 @@ impl CallHookHandler<Host> for BeforeHostCall {
         'hook: 'future,
         'store: 'future,
     {
-        let next =
-            if matches!(event, CallHook::CallingHost) { checkpoint(store.data_mut()) } else { Ok(Next::Continue) };
+        let next = if matches!(event, CallHook::CallingHost) { before_call(&mut store) } else { Ok(Next::Continue) };
         if matches!(next, Ok(Next::Continue)) {
             return Box::pin(poll_fn(|_| Poll::Ready(Ok(()))));
         }

@@ -22,6 +22,7 @@ use crate::limits::{COMPONENT_HANDLES_FACTOR, Limits, host_shortage};
 use crate::output::denials::place_of;
 use crate::output::stdout_file::StdoutFailed;
 use crate::output::{Output, Stdout};
+use crate::services::continuation::Continuation;
 use crate::services::steps::Refusal;
 
 // wasmtime 48 has no public error types for these two limits, so their messages are matched instead. No upstream report
@@ -66,6 +67,10 @@ pub enum GuestOutcome {
     Fatal(String),
     /// The handler asked to be called again after this delay.
     Snoozed(Duration),
+    /// The job continues in a new attempt, for this reason.
+    Continued(Continuation),
+    /// The handler doesn't fit the job's history, as this error describes.
+    Diverged(String),
     /// The guest trapped; the text has the end of its stderr and its stack frames.
     Trapped(String),
     /// The guest reached its time limit.
@@ -121,6 +126,18 @@ pub(crate) enum GuestReturn {
     Http(Result<Response, NoResponse>),
     /// The exit status of a program.
     Exit(i32),
+    /// The host has ended the attempt at a step or a wait.
+    Refused(Refusal),
+}
+
+impl GuestReturn {
+    /// Converts an error with which an import has ended the attempt on purpose. Returns any other error unchanged.
+    pub(crate) fn from_import(error: wasmtime::Error) -> wasmtime::Result<Self> {
+        match error.downcast::<EarlyReturn>() {
+            Ok(EarlyReturn(error)) => Ok(Self::Handler(Err(error))),
+            Err(error) => error.downcast().map(Self::Refused),
+        }
+    }
 }
 
 /// Raised by an import to end the attempt as if the handler had returned this error. A guest can't catch it.
@@ -128,15 +145,14 @@ pub(crate) enum GuestReturn {
 #[error("the host ended the attempt")]
 pub(crate) struct EarlyReturn(pub(crate) JobError);
 
-impl From<EarlyReturn> for GuestReturn {
-    fn from(EarlyReturn(error): EarlyReturn) -> Self {
-        Self::Handler(Err(error))
-    }
-}
-
 impl From<Refusal> for GuestOutcome {
-    fn from(Refusal { message, is_fatal }: Refusal) -> Self {
-        if is_fatal { Self::Fatal(message) } else { Self::failed(message) }
+    fn from(refusal: Refusal) -> Self {
+        match refusal {
+            Refusal::Fatal(message) => Self::Fatal(message),
+            Refusal::Failed(message) => Self::failed(message),
+            Refusal::Diverged(message) => Self::Diverged(message),
+            Refusal::Continue(reason) => Self::Continued(reason),
+        }
     }
 }
 
@@ -180,6 +196,9 @@ impl EndedAttempt<'_> {
                 GuestOutcome::failed(self.after_stderr(self.truncated(error.to_string())))
             }
             Ok(GuestReturn::Exit(status)) => self.program_exited(status),
+            // The guest may have written this message.
+            Ok(GuestReturn::Refused(Refusal::Diverged(message))) => GuestOutcome::Diverged(self.truncated(message)),
+            Ok(GuestReturn::Refused(refusal)) => refusal.into(),
             Err(error) => self.interrupted_or_trapped(&error),
         }
     }
@@ -303,9 +322,6 @@ impl EndedAttempt<'_> {
                 Interrupt::Stopped => GuestOutcome::Stopped,
                 Interrupt::Deadline => self.timed_out(error),
             };
-        }
-        if let Some(refusal) = error.downcast_ref::<Refusal>() {
-            return refusal.clone().into();
         }
         if let Some(&I32Exit(status)) = error.downcast_ref() {
             return match self.kind {

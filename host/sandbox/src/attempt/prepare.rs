@@ -85,6 +85,8 @@ impl Sandbox {
             times: Times { enqueued_at: call.enqueued_at, scheduled_at: call.scheduled_at, started_at },
             limits: limits.clone(),
             deadline,
+            fuel_left: limits.fuel,
+            is_warm: false,
             is_reusable: false,
             retirement: None,
             ticks: self.ticker.subscribe(),

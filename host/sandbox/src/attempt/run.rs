@@ -8,7 +8,7 @@ use wasmtime::Store;
 
 use super::call::Call;
 use super::halt::{Interrupt, until};
-use super::outcome::{AttemptReport, EarlyReturn, EndedAttempt, GuestOutcome, GuestReturn};
+use super::outcome::{AttemptReport, EndedAttempt, GuestOutcome, GuestReturn};
 use super::prepare::Prepared;
 use super::state::{Attempt, Host};
 use super::trace;
@@ -74,8 +74,7 @@ impl Sandbox {
             return AttemptReport::not_started(GuestOutcome::Stopped);
         };
         let key = Key::of(plugin, &call, limits, grants);
-        // The job may have failed because of what earlier jobs had left in its instance, so a retry gets a fresh one.
-        let wanted = if call.attempt > 1 { None } else { key.as_ref() };
+        let wanted = if call.may_start_warm() { key.as_ref() } else { None };
         let (slot, idle) = self.instances.occupy(wanted);
         let _ticking = self.ticker.wake();
 
@@ -139,7 +138,7 @@ impl Sandbox {
         let attempt = &mut store.data_mut().attempt;
         let mut result = match attempt.halt {
             Some(halt) => Err(halt.overrule(result)),
-            None => result.or_else(|error| error.downcast::<EarlyReturn>().map(GuestReturn::from)),
+            None => result.or_else(GuestReturn::from_import),
         };
 
         if result.is_ok()
@@ -269,7 +268,10 @@ fn report(
     .outcome(result);
 
     output.finish();
-    let failed = !matches!(outcome, GuestOutcome::Completed(_) | GuestOutcome::Snoozed(_) | GuestOutcome::Stopped);
+    let failed = !matches!(
+        outcome,
+        GuestOutcome::Completed(_) | GuestOutcome::Snoozed(_) | GuestOutcome::Continued(_) | GuestOutcome::Stopped
+    );
     if matches!(outcome, GuestOutcome::TimedOut(_)) {
         http.log_open_requests();
         host.sockets.log_open_connections();

@@ -30,6 +30,7 @@ use crate::output::denials::Denials;
 use crate::output::sink::CurrentOutput;
 use crate::reuse::discard::Discard;
 use crate::script::source::Source;
+use crate::services::continuation::{Spent, Standing, share};
 use crate::services::follow_ups::FollowUpGate;
 use crate::services::memory_steps::MemorySteps;
 use crate::services::step_gate::StepGate;
@@ -77,6 +78,10 @@ pub(crate) struct Attempt {
     pub(crate) limits: Limits,
     /// When the attempt reaches its time limit.
     pub(crate) deadline: Instant,
+    /// The fuel that was left at the latest host call, if fuel is limited.
+    pub(super) fuel_left: Option<u64>,
+    /// Whether an earlier attempt has used the instance.
+    pub(super) is_warm: bool,
     /// Whether the instance may serve another attempt.
     pub(crate) is_reusable: bool,
     /// Why the engine has asked for its instance to be discarded, if it has.
@@ -135,7 +140,23 @@ impl Host {
         self.sockets.start_attempt(Arc::clone(&attempt.output));
         self.files.start_attempt();
         self.memory.start_attempt();
-        self.attempt = attempt;
+        self.attempt = Attempt { is_warm: true, ..attempt };
+    }
+
+    /// Returns what decides whether the attempt may begin another step.
+    pub(crate) fn standing(&self) -> Standing {
+        let Attempt { limits, output, deadline, http, follow_ups, fuel_left, is_warm, .. } = &self.attempt;
+        let time_left = output.handle().postponed(*deadline).saturating_duration_since(Instant::now());
+        let spent = Spent {
+            fuel: limits.fuel.zip(*fuel_left).map_or(0.0, |(limit, left)| 1.0 - share(left, limit)),
+            requests: http.spent_requests(),
+            connections: self.sockets.spent_connections(),
+            transfer: self.sockets.spent_transfer(),
+            writes: self.files.spent_writes(),
+            follow_ups: follow_ups.spent(),
+            ..Spent::of_time(limits.timeout.saturating_sub(time_left), limits.timeout)
+        };
+        Standing { spent, is_warm: *is_warm }
     }
 
     /// Drops the caller's services, which an idle instance would otherwise keep alive.

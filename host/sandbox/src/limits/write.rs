@@ -10,6 +10,7 @@ use thiserror::Error;
 
 use super::disk::{Disk, DiskReserve, DiskSpace, Need};
 use super::file_threads::FileThreads;
+use crate::services::continuation::share;
 
 /// The size of a disk block, in bytes. A new file, directory or link is charged this much, and every write is assumed
 /// to take at least this much disk space.
@@ -57,6 +58,11 @@ impl WriteBudget {
     /// Returns the budget to `max_write`, for the next attempt of an instance.
     pub(crate) fn refill(&self) {
         self.remaining.store(self.max_write, Relaxed);
+    }
+
+    /// Returns the share of `max_write` that has been used.
+    pub(crate) fn spent(&self) -> f64 {
+        share(self.max_write.saturating_sub(self.remaining.load(Relaxed)), self.max_write)
     }
 
     /// Counts further writes against `disk` too.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
+use super::continuation::share;
 use crate::grants::Grants;
 use crate::grants::secrets::Secrets;
 
@@ -70,6 +71,11 @@ pub trait FollowUps: Send + Sync {
     ///
     /// Fails if the job is invalid or not allowed; the guest may continue.
     async fn enqueue(&self, job: FollowUp, owner: Owner) -> Result<String, FollowUpError>;
+
+    /// Returns the share of its limits that the accepted jobs take, from 0 to 1. The default is 0.
+    fn spent(&self) -> f64 {
+        0.0
+    }
 }
 
 /// Checks a guest's follow-ups for their size and for secrets before passing them to [`FollowUps`].
@@ -95,6 +101,12 @@ impl FollowUpGate {
     /// The type of the guest's own job.
     pub(crate) fn job_type(&self) -> &str {
         &self.job_type
+    }
+
+    /// Returns the highest share of a limit that the follow-ups take.
+    pub(crate) fn spent(&self) -> f64 {
+        let of_jobs = self.accepted.as_ref().map_or(0.0, |accepted| accepted.spent());
+        of_jobs.max(share(self.bytes as u64, MAX_BYTES as u64))
     }
 
     pub(crate) async fn enqueue(&mut self, job: FollowUp, owner: Owner) -> Result<String, FollowUpError> {

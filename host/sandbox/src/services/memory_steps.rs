@@ -27,7 +27,7 @@ pub struct MemoryStep {
     pub parent: Option<String>,
     /// Whether this is a sleep, or a wait for a signal or for jobs.
     pub is_wait: bool,
-    /// How many tries have begun, except those that snoozed.
+    /// How many tries have begun, except those that snoozed. A wait and the marker of a patch have none.
     pub begun: u32,
     /// How many of those tries have failed.
     pub failures: u32,
@@ -55,6 +55,7 @@ impl MemoryStep {
             name: self.name.clone(),
             parent: self.parent.clone(),
             is_wait: self.is_wait,
+            is_patch: !self.is_wait && self.begun == 0 && self.value.is_some(),
             is_settled: self.value.is_some() || self.failure.is_some(),
             turn: self.turn,
             was_interrupted: self.begun > self.failures,
@@ -213,6 +214,17 @@ impl Steps for MemorySteps {
         let sleep = first_sleep.map_or(Duration::MAX, |(time, _)| Duration::from_millis(time - now_ms));
         let backoffs = waits.iter().filter_map(|wait| state.backoffs.get(&wait.name).copied());
         Ok(Waited::Suspend(backoffs.fold(sleep, Duration::min)))
+    }
+
+    async fn store_patch(&self, marker: &str, parent: Option<&str>) -> Result<(), StepError> {
+        let mut state = self.0.lock();
+        state.find_or_add(marker)?.parent = parent.map(str::to_owned);
+        state.finish(marker, b"true".to_vec())
+    }
+
+    async fn drop_patches(&self, markers: Vec<String>) -> Result<(), StepError> {
+        self.0.lock().steps.retain(|step| !markers.contains(&step.name));
+        Ok(())
     }
 }
 

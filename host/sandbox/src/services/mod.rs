@@ -1,5 +1,6 @@
 //! The services that the caller provides to a running guest: follow-up jobs and durable steps.
 
+pub(crate) mod continuation;
 pub(crate) mod follow_ups;
 pub(crate) mod memory_steps;
 pub(crate) mod replay;

@@ -29,18 +29,21 @@ pub struct Replay {
     indexes: BTreeMap<String, usize>,
     /// The indexes of the steps that haven't been reached, grouped by the step that contains them.
     unreached: BTreeMap<Option<String>, Vec<usize>>,
+    /// The indexes of the markers whose patches the handler hasn't asked about.
+    unasked: Vec<usize>,
 }
 
 impl Replay {
-    /// The parent of a step that a replay needn't reach. No step has this name.
-    pub const OPTIONAL: &'static str = "";
-
     /// Starts a replay of `recorded`, which must be in the order in which the steps first began.
     pub fn new(recorded: Vec<RecordedStep>) -> Self {
         let mut replay = Self::default();
         for (index, step) in recorded.iter().enumerate() {
             replay.indexes.insert(step.name.clone(), index);
-            replay.unreached.entry(step.parent.clone()).or_default().push(index);
+            if step.is_patch {
+                replay.unasked.push(index);
+            } else {
+                replay.unreached.entry(step.parent.clone()).or_default().push(index);
+            }
         }
         replay.recorded = recorded;
         replay
@@ -58,9 +61,22 @@ impl Replay {
         settled.into_iter().map(|step| step.name.clone()).collect()
     }
 
-    /// Notes that the handler has reached a step or wait. Ignores a name that hasn't been recorded.
+    /// Returns whether the step or wait `name` has an outcome to replay.
+    pub fn is_settled(&self, name: &str) -> bool {
+        self.find(name).is_some_and(|step| step.is_settled)
+    }
+
+    /// Returns whether asking for the first of `waits` can add to the history. It can't if one of them has an outcome to
+    /// replay, or if all are backoffs.
+    pub fn is_new_wait(&self, waits: &[Wait]) -> bool {
+        let is_replayed = waits.iter().any(|wait| self.is_settled(&wait.name));
+        !is_replayed && waits.iter().any(|wait| wait.condition != WaitFor::Backoff)
+    }
+
+    /// Notes that the handler has reached a step, a wait or a marker. Ignores a name that hasn't been recorded.
     pub fn reach(&mut self, name: &str) {
         let Some(&index) = self.indexes.get(name) else { return };
+        self.unasked.retain(|marker| *marker != index);
         let Some(siblings) = self.unreached.get_mut(&self.recorded[index].parent) else { return };
         if let Ok(place) = siblings.binary_search(&index) {
             siblings.remove(place);
@@ -130,14 +146,34 @@ impl Replay {
     }
 
     /// Decides whether the job takes the new branch of the change `id`, inside the step `parent`.
-    pub fn patch(&self, id: &str, parent: Option<&str>) -> Patch {
-        if self.find(&Self::marker(id)).is_some() {
+    pub fn patch(&mut self, id: &str, parent: Option<&str>) -> Patch {
+        let marker = Self::marker(id);
+        if self.find(&marker).is_some() {
+            self.reach(&marker);
             Patch::Recorded
         } else if self.missed(parent).is_empty() {
             Patch::New
         } else {
             Patch::Missed
         }
+    }
+
+    /// Forgets and returns the markers inside the step `parent` that the handler has passed without asking. The caller
+    /// must delete them before the handler adds to its history there.
+    ///
+    /// Such code may be older than the patch, and take the old branch. If the marker stayed, newer code would take the
+    /// other branch, and could never finish the job. A marker stays if a step or a wait began after it, because that may
+    /// have relied on the answer.
+    pub fn take_passed_patches(&mut self, parent: Option<&str>) -> Vec<String> {
+        let recorded = &self.recorded;
+        let last_step = recorded.iter().rposition(|step| !step.is_patch);
+        let is_unused = |index: &mut usize| Some(*index) > last_step && recorded[*index].parent.as_deref() == parent;
+        let passed = self.unasked.extract_if(.., is_unused);
+        let markers: Vec<String> = passed.map(|index| recorded[index].name.clone()).collect();
+        for marker in &markers {
+            self.indexes.remove(marker);
+        }
+        markers
     }
 
     fn find(&self, name: &str) -> Option<&RecordedStep> {
@@ -172,6 +208,10 @@ mod tests {
 
     fn settled(name: &str) -> RecordedStep {
         RecordedStep { name: name.to_owned(), is_settled: true, ..RecordedStep::default() }
+    }
+
+    fn marker(id: &str) -> RecordedStep {
+        RecordedStep { is_patch: true, ..settled(&Replay::marker(id)) }
     }
 
     fn open(name: &str) -> RecordedStep {
@@ -233,11 +273,28 @@ mod tests {
 
     #[test]
     fn a_patch_applies_unless_an_earlier_attempt_went_past_it() {
-        let mut replay = Replay::new(vec![inside(Replay::OPTIONAL, settled("patch:old")), settled("a")]);
+        let mut replay = Replay::new(vec![marker("old"), settled("a")]);
         assert_eq!(replay.patch("old", None), Patch::Recorded);
         assert_eq!(replay.patch("new", None), Patch::Missed);
         replay.reach("a");
         assert_eq!(replay.patch("new", None), Patch::New);
         replay.complete().unwrap();
+    }
+
+    #[test]
+    fn a_patch_stays_once_a_step_has_begun_after_it() {
+        let mut replay = Replay::new(vec![marker("late-capture"), settled("charge")]);
+        replay.reach("charge");
+        assert!(replay.take_passed_patches(None).is_empty());
+    }
+
+    #[test]
+    fn only_a_patch_that_was_not_asked_about_in_its_own_step_is_passed() {
+        let mut replay = Replay::new(vec![marker("asked"), marker("passed"), inside("outer", marker("inner"))]);
+        replay.patch("asked", None);
+        replay.complete().unwrap();
+        assert_eq!(replay.take_passed_patches(None), ["patch:passed"]);
+        assert_eq!(replay.patch("passed", None), Patch::New);
+        assert_eq!(replay.patch("inner", Some("outer")), Patch::Recorded);
     }
 }

@@ -1,13 +1,15 @@
 //! Validates a handler's step calls before they reach the queue.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
+use super::continuation::{Continuation, Pace, Standing};
 use super::replay::{Patch, Replay};
 use super::steps::{
     Begin, Refusal, StepError, StepFailure, StepLimits, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited,
 };
-use super::waits::FirstWait;
+use super::waits::{FirstWait, OtherWaits};
 use crate::grants::secrets::Secrets;
 
 /// Validates the step calls of one attempt before passing them to [`Steps`].
@@ -24,14 +26,19 @@ pub struct StepGate {
     names: BTreeMap<String, Usage>,
     /// The answers of [`patched`](Self::patched).
     patches: BTreeMap<String, bool>,
+    /// The names that the handler reached before it enqueued a job outside every step.
+    reached_before_follow_ups: BTreeSet<String>,
+    pace: Pace,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Usage {
-    /// A step whose work is running.
-    Open { is_once: bool },
+    /// A step whose work is running. `waits_for_room` is the attempt's count when the try began.
+    Open { is_once: bool, waits_for_room: u32 },
     /// A step whose next try isn't due.
     Backoff,
+    /// A step that is left to the next attempt. The handler takes it for one in a backoff.
+    HeldBack(Continuation),
     /// A step whose backoff is over.
     Due,
     /// A wait whose outcome the handler hasn't received, so it may ask again.
@@ -44,12 +51,23 @@ enum Usage {
 impl StepGate {
     /// Wraps `steps` for a new attempt. Step names and values must not contain any of `secrets`.
     pub fn new(steps: Arc<dyn Steps>, secrets: Secrets) -> Self {
-        Self { steps, secrets, replay: None, names: BTreeMap::new(), patches: BTreeMap::new() }
+        Self {
+            steps,
+            secrets,
+            replay: None,
+            names: BTreeMap::new(),
+            patches: BTreeMap::new(),
+            reached_before_follow_ups: BTreeSet::new(),
+            pace: Pace::default(),
+        }
     }
 
     /// Begins a try of a step, or returns its outcome.
-    pub async fn begin(&mut self, step: Begin<'_>) -> Result<StepState, Refusal> {
-        self.try_begin(step).await.map_err(|error| self.refusal(error, "step", step.name))
+    ///
+    /// If the attempt's `standing` calls for a [`Continuation`], the step gets a backoff instead. Waiting for that
+    /// backoff ends the attempt, as soon as the handler has nothing else to do.
+    pub async fn begin(&mut self, step: Begin<'_>, standing: Standing) -> Result<StepState, Refusal> {
+        self.try_begin(step, standing).await.map_err(|error| self.refusal(error, "step", step.name))
     }
 
     /// Stores `value` as the result of the open step `name`.
@@ -92,6 +110,7 @@ impl StepGate {
         for name in names {
             replay.reach(name);
         }
+        self.note_reached(names);
         Ok(())
     }
 
@@ -107,19 +126,29 @@ impl StepGate {
 }
 
 impl StepGate {
-    async fn try_begin(&mut self, step: Begin<'_>) -> Result<StepState, StepError> {
+    async fn try_begin(&mut self, step: Begin<'_>, standing: Standing) -> Result<StepState, StepError> {
         self.check_name(step.name)?;
         self.check_parent(step.parent)?;
         match self.names.get(step.name) {
             None | Some(Usage::Due) => {}
-            Some(Usage::Backoff) => return Ok(StepState::Backoff),
+            Some(Usage::Backoff | Usage::HeldBack(_)) => return Ok(StepState::Backoff),
             Some(_) => return Err(StepError::Duplicate),
         }
-        self.replay().await?.begin(step)?;
+        let replay = self.replay().await?;
+        replay.begin(step)?;
+        if !replay.is_settled(step.name) {
+            if let Some(reason) = self.pace.check(standing, step.is_once, self.steps.is_stopping()) {
+                self.names.insert(step.name.to_owned(), Usage::HeldBack(reason));
+                return Ok(StepState::Backoff);
+            }
+            self.drop_passed_patches(step.parent).await?;
+        }
 
         let state = self.steps.begin(step.name, step.parent).await?;
         let usage = match state {
-            StepState::Open { .. } => Usage::Open { is_once: step.is_once },
+            StepState::Open { .. } => {
+                Usage::Open { is_once: step.is_once, waits_for_room: self.steps.waits_for_room() }
+            }
             StepState::Backoff => Usage::Backoff,
             StepState::Finished(_) | StepState::Failed(_) => Usage::Settled,
         };
@@ -133,6 +162,7 @@ impl StepGate {
         self.check_text("value", &value)?;
         self.replay().await?.finish(name)?;
         self.steps.finish(name, value).await?;
+        self.pace.note_end();
         self.names.insert(name.to_owned(), Usage::Settled);
         Ok(())
     }
@@ -146,7 +176,9 @@ impl StepGate {
     ) -> Result<Option<StepFailure>, StepError> {
         self.check_open(name)?;
         let failure = self.redacted(failure).within_limits();
+        let retry = self.unless_held_up(name, retry);
         let is_final = self.steps.fail(name, failure.clone(), retry, tries).await?;
+        self.pace.note_end();
         if is_final {
             self.names.insert(name.to_owned(), Usage::Settled);
             Ok(Some(failure))
@@ -156,26 +188,43 @@ impl StepGate {
         }
     }
 
+    /// Doesn't count a try during which the attempt waited for room. The whole instance waits then, while the timeouts
+    /// of the step's own I/O keep running.
+    fn unless_held_up(&self, name: &str, retry: StepRetry) -> StepRetry {
+        let Some(&Usage::Open { is_once: false, waits_for_room }) = self.names.get(name) else { return retry };
+        let was_held_up = waits_for_room != self.steps.waits_for_room();
+        if was_held_up && retry == StepRetry::Backoff { StepRetry::Snooze(Duration::ZERO) } else { retry }
+    }
+
     async fn try_wait(&mut self, waits: &[Wait], mode: WaitMode) -> Result<Waited<FirstWait>, StepError> {
         StepLimits::check_waits(waits)?;
         for Wait { name, condition } in waits {
             match (self.names.get(name), condition) {
-                (Some(Usage::Backoff), WaitFor::Backoff) => {}
+                (Some(Usage::Backoff | Usage::HeldBack(_)), WaitFor::Backoff) => {}
                 (_, WaitFor::Backoff) => return Err(StepError::Invalid("the step isn't in a backoff".to_owned())),
                 (None, _) => self.check_name(name)?,
                 (Some(Usage::PendingWait), _) => {}
                 (Some(_), _) => return Err(StepError::Duplicate),
             }
         }
-        self.replay().await?.wait(waits)?;
+        let replay = self.replay().await?;
+        replay.wait(waits)?;
+        if replay.is_new_wait(waits) {
+            self.drop_passed_patches(None).await?;
+        }
+        self.note_reached(waits.iter().map(|wait| &wait.name));
 
-        let waited = self.steps.wait(waits, mode).await?;
+        let waited = self.ask_store(waits, mode).await?;
+        if mode == WaitMode::Suspend && matches!(waited, Waited::Suspend(_)) {
+            self.check_suspension(waits)?;
+        }
         match &waited {
             // A replay returns before the limit on steps is checked, so remembering the other names would be unbounded.
             Waited::Done((index, _)) => {
                 let Wait { name, condition } = &waits[*index];
                 let usage = if *condition == WaitFor::Backoff { Usage::Due } else { Usage::Settled };
                 self.names.insert(name.clone(), usage);
+                self.pace.note_end();
             }
             Waited::Suspend(_) => {
                 for wait in waits {
@@ -184,6 +233,46 @@ impl StepGate {
             }
         }
         waited.decode(waits, mode)
+    }
+
+    fn note_reached<'a>(&mut self, names: impl IntoIterator<Item = &'a String>) {
+        if self.steps.has_follow_ups_outside_steps() {
+            return;
+        }
+        // A job can't record more or longer names, and a guest could otherwise fill the host's memory with them.
+        let room = StepLimits::STEPS.saturating_sub(self.reached_before_follow_ups.len());
+        let new = names.into_iter().filter(|name| !self.reached_before_follow_ups.contains(*name));
+        let new: Vec<String> = new.filter(|name| name.len() <= StepLimits::NAME).take(room).cloned().collect();
+        self.reached_before_follow_ups.extend(new);
+    }
+
+    /// Fails if the handler has enqueued a job outside every step, and has then begun one of these waits for a signal.
+    /// An earlier wait may have lost a race, so it proves nothing.
+    fn check_suspension(&self, waits: &[Wait]) -> Result<(), StepError> {
+        let mut signals = waits.iter().filter(|wait| matches!(wait.condition, WaitFor::Signal { .. }));
+        let has_new_signal = signals.any(|wait| !self.reached_before_follow_ups.contains(&wait.name));
+        if has_new_signal && self.steps.has_follow_ups_outside_steps() {
+            return Err(StepError::UncommittedFollowUp);
+        }
+        Ok(())
+    }
+
+    /// Passes the waits that aren't held back to the store.
+    async fn ask_store(&self, waits: &[Wait], mode: WaitMode) -> Result<Waited, StepError> {
+        let held_back = |wait: &Wait| match self.names.get(&wait.name) {
+            Some(Usage::HeldBack(reason)) => Some(*reason),
+            _ => None,
+        };
+        let others = OtherWaits::select(waits, mode, held_back)?;
+        if others.waits.is_empty() {
+            return Ok(Waited::Suspend(WaitMode::POLL_INTERVAL));
+        }
+        Ok(others.reply(self.steps.wait(&others.waits, mode).await?))
+    }
+
+    async fn drop_passed_patches(&mut self, parent: Option<&str>) -> Result<(), StepError> {
+        let markers = self.replay().await?.take_passed_patches(parent);
+        if markers.is_empty() { Ok(()) } else { self.steps.drop_patches(markers).await }
     }
 
     async fn try_patched(&mut self, id: &str, parent: Option<&str>) -> Result<bool, StepError> {
@@ -199,8 +288,7 @@ impl StepGate {
 
         let patch = self.replay().await?.patch(id, parent);
         if patch == Patch::New {
-            self.steps.begin(&marker, Some(Replay::OPTIONAL)).await?;
-            self.steps.finish(&marker, b"true".to_vec()).await?;
+            self.steps.store_patch(&marker, parent).await?;
         }
         let answer = patch != Patch::Missed;
         self.patches.insert(id.to_owned(), answer);
@@ -235,9 +323,9 @@ impl StepGate {
     fn check_parent(&self, parent: Option<&str>) -> Result<(), StepError> {
         let Some(parent) = parent else { return Ok(()) };
         match self.names.get(parent) {
-            Some(Usage::Open { is_once: false }) => Ok(()),
+            Some(Usage::Open { is_once: false, .. }) => Ok(()),
             // A backoff of the inner step would suspend the job, and so interrupt the outer one.
-            Some(Usage::Open { is_once: true }) => {
+            Some(Usage::Open { is_once: true, .. }) => {
                 Err(StepError::Invalid("a step that runs only once can't contain steps; move it out".to_owned()))
             }
             _ => Err(StepError::ParentNotOpen),

@@ -6,6 +6,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
+use super::continuation::Continuation;
+
 /// Limits of the steps of one job.
 #[derive(Clone, Copy, Debug)]
 pub struct StepLimits;
@@ -100,7 +102,7 @@ pub enum StepState {
     Finished(Vec<u8>),
     /// The step has failed, and won't be tried again.
     Failed(StepFailure),
-    /// The next try isn't due. The handler has to [wait for it](WaitFor::Backoff).
+    /// The next try isn't due, or is left to the next attempt. The handler has to [wait for it](WaitFor::Backoff).
     Backoff,
 }
 
@@ -191,6 +193,15 @@ pub enum StepError {
     /// This attempt has already begun a step or wait with this name.
     #[error("this attempt has already used that name; give each step and wait its own")]
     Duplicate,
+    /// The job would be suspended for a signal, although it has follow-up jobs that only its completion commits.
+    #[error(
+        "a job that was enqueued outside every step isn't added until this job completes, so it can't lead to the \
+         signal; enqueue it inside a step"
+    )]
+    UncommittedFollowUp,
+    /// The handler waits for a step that is left to the next attempt.
+    #[error(transparent)]
+    Continue(Continuation),
     /// The step to finish or fail hasn't begun, or has already ended.
     #[error("it isn't running")]
     NotOpen,
@@ -213,36 +224,39 @@ impl StepError {
     pub fn of(self, kind: &str, name: &str) -> Refusal {
         match self {
             Self::Missed { .. } | Self::Diverged(_) | Self::LeaseLost | Self::Store(_) => self.of_job(),
-            Self::Interrupted => Refusal::fatal(format!(
+            Self::Continue(reason) => Refusal::Continue(reason),
+            Self::Interrupted => Refusal::Fatal(format!(
                 "step `{name}` was interrupted in an earlier attempt, may have had its effects, and must not be \
                  repeated; if it had none, `jobq retry ID --from {name}` runs it again"
             )),
-            _ => Refusal::fatal(format!("{kind} `{name}` was refused: {self}")),
+            _ => Refusal::Fatal(format!("{kind} `{name}` was refused: {self}")),
         }
     }
 
-    /// Returns how the attempt ends after this error about the job's history as a whole. The job is retried, because
-    /// the deployment may be rolled back in the meantime.
+    /// Returns how the attempt ends after this error about the job's history as a whole.
     pub fn of_job(self) -> Refusal {
-        Refusal { message: self.to_string(), is_fatal: false }
+        match self {
+            Self::Missed { .. } | Self::Diverged(_) => Refusal::Diverged(self.to_string()),
+            _ => Refusal::Failed(self.to_string()),
+        }
     }
 }
 
 /// How a refused call ends its attempt. The handler can't catch it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{message}")]
-pub struct Refusal {
-    /// The job's error.
-    pub message: String,
-    /// Whether the job is dead. Otherwise, it is retried as usual.
-    pub is_fatal: bool,
-}
-
-impl Refusal {
-    /// Creates a refusal that makes the job dead.
-    pub const fn fatal(message: String) -> Self {
-        Self { message, is_fatal: true }
-    }
+pub enum Refusal {
+    /// The job is dead, with this error.
+    #[error("{0}")]
+    Fatal(String),
+    /// The attempt fails with this error, and the job is retried as usual.
+    #[error("{0}")]
+    Failed(String),
+    /// The handler doesn't fit the job's history, as this error describes.
+    #[error("{0}")]
+    Diverged(String),
+    /// The job continues in a new attempt.
+    #[error(transparent)]
+    Continue(Continuation),
 }
 
 /// A step that waits.
@@ -306,8 +320,10 @@ pub enum Waited<T = (usize, Vec<u8>)> {
 pub struct RecordedStep {
     /// The name of the step or wait.
     pub name: String,
-    /// The step that contains this one, or [`Replay::OPTIONAL`](crate::Replay::OPTIONAL).
+    /// The step that contains this one.
     pub parent: Option<String>,
+    /// Whether this is the [marker](crate::Replay::marker) of a patch.
+    pub is_patch: bool,
     /// Whether this is a sleep, or a wait for a signal or for jobs.
     pub is_wait: bool,
     /// Whether the step or wait has a value or a final failure.
@@ -366,6 +382,35 @@ pub trait Steps: Send + Sync {
     ///
     /// Fails if a job can't be awaited, a limit is exceeded, or the lease is lost. No wait is begun in that case.
     async fn wait(&self, waits: &[Wait], mode: WaitMode) -> Result<Waited, StepError>;
+
+    /// Stores the [marker](crate::Replay::marker) of a patch inside the step `parent`, as a step with the value `true`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the job has too many steps, or the lease is lost.
+    async fn store_patch(&self, marker: &str, parent: Option<&str>) -> Result<(), StepError>;
+
+    /// Deletes the markers of patches.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the lease is lost.
+    async fn drop_patches(&self, markers: Vec<String>) -> Result<(), StepError>;
+
+    /// Whether the handler has enqueued a job outside every step. The default is `false`.
+    fn has_follow_ups_outside_steps(&self) -> bool {
+        false
+    }
+
+    /// How often the attempt has had to wait for room on the disk. The default is 0.
+    fn waits_for_room(&self) -> u32 {
+        0
+    }
+
+    /// Whether this process is shutting down, so that no more steps should begin. The default is `false`.
+    fn is_stopping(&self) -> bool {
+        false
+    }
 
     /// Whether a sleep returns immediately instead of snoozing the job. For debugging; the default is `false`.
     fn skips_sleeps(&self) -> bool {

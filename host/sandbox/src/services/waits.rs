@@ -3,6 +3,7 @@
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
+use super::continuation::Continuation;
 use super::steps::{StepError, Wait, WaitFor, WaitMode, Waited};
 
 /// How an awaited job ended.
@@ -75,6 +76,49 @@ impl Waited {
             }
             (Self::Suspend(delay), WaitMode::Suspend) => Ok(Waited::Suspend(delay)),
             (Self::Suspend(delay), WaitMode::Poll) => Ok(Waited::Suspend(delay.min(WaitMode::POLL_INTERVAL))),
+        }
+    }
+}
+
+/// The waits of a request, apart from the backoffs of the steps that are left to the next attempt.
+#[derive(Debug)]
+pub struct OtherWaits {
+    /// The waits to pass to the store.
+    pub waits: Vec<Wait>,
+    /// The position of each in the request.
+    positions: Vec<usize>,
+}
+
+impl OtherWaits {
+    /// Selects the waits that aren't held back. `held_back` returns why a wait is.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`StepError::Continue`] if one is held back and the handler has nothing else to do.
+    pub fn select(
+        waits: &[Wait],
+        mode: WaitMode,
+        held_back: impl Fn(&Wait) -> Option<Continuation>,
+    ) -> Result<Self, StepError> {
+        let mut others = Self { waits: Vec::new(), positions: Vec::new() };
+        for (position, wait) in waits.iter().enumerate() {
+            match held_back(wait) {
+                Some(reason) if mode == WaitMode::Suspend => return Err(StepError::Continue(reason)),
+                Some(_) => {}
+                None => {
+                    others.waits.push(wait.clone());
+                    others.positions.push(position);
+                }
+            }
+        }
+        Ok(others)
+    }
+
+    /// Converts the store's reply to these waits into the reply to the whole request.
+    pub fn reply(&self, waited: Waited) -> Waited {
+        match waited {
+            Waited::Done((index, value)) => Waited::Done((self.positions[index], value)),
+            Waited::Suspend(delay) => Waited::Suspend(delay),
         }
     }
 }

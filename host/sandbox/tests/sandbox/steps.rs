@@ -33,7 +33,7 @@ async fn assert_fatal(job: &mut Run, operations: Value, reason: &str) {
 
 async fn assert_diverges(job: &mut Run, operations: Value, reason: &str) {
     let outcome = attempt(job, operations).await;
-    let GuestOutcome::Failed { message, .. } = &outcome else { panic!("{outcome:?}") };
+    let GuestOutcome::Diverged(message) = &outcome else { panic!("{outcome:?}") };
     assert!(message.starts_with("the replay has left its history") && message.contains(reason), "{message}");
 }
 
@@ -122,6 +122,12 @@ async fn a_misused_step_is_fatal() {
     ] {
         assert_fatal(&mut job(), operations, reason).await;
     }
+}
+
+#[test]
+async fn a_guest_can_declare_that_it_does_not_fit_its_history() {
+    let outcome = attempt(&mut job(), json!([{ "op": "diverge", "message": "another type" }])).await;
+    assert_eq!(outcome, GuestOutcome::Diverged("another type".to_owned()));
 }
 
 #[test]

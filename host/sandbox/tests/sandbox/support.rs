@@ -107,6 +107,7 @@ pub(super) fn call(payload: &str) -> Call {
         payload: payload.into(),
         attempt: 1,
         max_attempts: 3,
+        has_started: false,
         enqueued_at: UNIX_EPOCH + Duration::from_millis(1_700_000_000_123),
         scheduled_at: UNIX_EPOCH + Duration::from_millis(1_700_000_000_456),
         trace_parent: None,

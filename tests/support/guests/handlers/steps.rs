@@ -58,6 +58,10 @@ enum Operation {
     Abort {
         message: String,
     },
+    /// Calls `diverge`.
+    Diverge {
+        message: String,
+    },
     /// Calls `returned` of the interface `context`.
     Returned {
         result: String,
@@ -310,6 +314,10 @@ fn perform(scope: Scope<'_>, operation: &Operation, previous: &str) -> Result<St
         Operation::Abort { message } => {
             workflow::abort(message);
             "not aborted".to_owned()
+        }
+        Operation::Diverge { message } => {
+            workflow::diverge(message);
+            "not diverged".to_owned()
         }
         Operation::Returned { result } => {
             context::returned(result);

@@ -58,6 +58,10 @@ func (attempt) Abort(message string) {
 	workflow.Abort(hostcall.Text(message))
 }
 
+func (attempt) Diverge(message string) {
+	workflow.Diverge(hostcall.Text(message))
+}
+
 func nextTry(answer jobq.Answer) workflow.Retry {
 	switch answer.Kind {
 	case jobq.KindRetryAfter:

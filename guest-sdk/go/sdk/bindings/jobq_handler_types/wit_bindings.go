@@ -25,7 +25,7 @@ JobType string
 Payload string
 // The number of this attempt, starting at 1.
 Attempt uint32
-// The number of attempts after which the job is dead.
+// The number of the attempt after which the job is dead. It rises whenever a later attempt finishes a step.
 MaxAttempts uint32
 }
 

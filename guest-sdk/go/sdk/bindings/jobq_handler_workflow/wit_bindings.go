@@ -38,7 +38,8 @@ StepState_Open uint8 = 0
 StepState_Finished uint8 = 1
 // The step has failed, and won't be tried again.
 StepState_Failed uint8 = 2
-// The next try isn't due yet. Wait for the step's `backoff`, and then call `begin` again.
+// The next try isn't due yet, or is left to the next attempt, for example because this one has used half of its
+// time. Wait for the step's `backoff`, and then call `begin` again.
 StepState_Backoff uint8 = 3
 )
 
@@ -147,7 +148,8 @@ Condition_Signal uint8 = 1
 // 
 // Each job must have been created by a finished step of this job, or be a dependency of this job whose type is
 // listed in `read_results`. Any other id is `invalid`, and so is a job that waits for this one. At most 10,000
-// ids are allowed. The results count towards the size limit for all steps of the job.
+// ids are allowed. The results count towards the size limit for all steps of the job. A child that someone has
+// replaced or deleted is reported as cancelled.
 Condition_Jobs uint8 = 2
 // That the next try of the step with the wait's name is due. The outcome is `elapsed`, and isn't stored.
 Condition_Backoff uint8 = 3
@@ -657,6 +659,21 @@ defer pinner.Unpin()
         utf8 := unsafe.Pointer(unsafe.StringData(message))
 pinner.Pin(utf8)
 wasm_import_abort(uintptr(utf8), uint32(len(message)))
+
+}
+
+//go:wasmimport jobq:handler/workflow@0.1.1 diverge
+func wasm_import_diverge(arg0 uintptr, arg1 uint32) 
+
+
+func Diverge(message string)  {
+        pinner := &runtime.Pinner{}
+defer pinner.Unpin()
+
+        
+        utf8 := unsafe.Pointer(unsafe.StringData(message))
+pinner.Pin(utf8)
+wasm_import_diverge(uintptr(utf8), uint32(len(message)))
 
 }
 

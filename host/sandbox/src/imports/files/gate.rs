@@ -108,6 +108,11 @@ impl FileGate {
         }
     }
 
+    /// Returns the share of `max_write` that the attempt has used.
+    pub(crate) fn spent_writes(&self) -> f64 {
+        self.budget.as_ref().map_or(0.0, |budget| budget.spent())
+    }
+
     /// Returns whether the guest has anything open but devices and the directories that it was given.
     pub(crate) fn has_open_file(&self) -> bool {
         // A stream can outlive its descriptor. One that writes has a meter, which refers to the budget.

@@ -42,6 +42,7 @@ use crate::grants::origin::{Origin, OriginError};
 use crate::grants::secrets::Secrets;
 use crate::limits::Limits;
 use crate::output::Output;
+use crate::services::continuation::share;
 
 /// The maximum size of one chunk of a streamed request body, in bytes.
 const MAX_CHUNK: usize = 64 << 10;
@@ -192,6 +193,11 @@ impl HttpGate {
     /// Records that the request started by [`send`](Self::send) has ended, with a response or an error.
     pub(crate) fn on_response(&mut self) {
         self.waiting = None;
+    }
+
+    /// Returns the share of its requests that the attempt has sent.
+    pub(crate) fn spent_requests(&self) -> f64 {
+        share(self.sent as u64, MAX_REQUESTS as u64)
     }
 
     /// Takes the reason why the last `wasi:http` request was refused before it was sent, if it was.

@@ -7,13 +7,14 @@ use crate::attempt::state::Host;
 use crate::bindings::jobq::handler::types::JobError;
 use crate::bindings::jobq::handler::workflow as wit;
 use crate::bindings::jobq::handler::workflow::{FinalStatus as WitStatus, FinishedJob};
-use crate::services::steps::{Begin, StepFailure, StepRetry, StepState, Wait, WaitFor, WaitMode, Waited};
+use crate::services::steps::{Begin, Refusal, StepFailure, StepRetry, StepState, Wait, WaitFor, WaitMode, Waited};
 use crate::services::waits::{AwaitedJob, FinalStatus, FirstWait, WaitOutcome};
 
 impl wit::Host for Host {
     async fn begin(&mut self, name: String, parent: Option<String>, once: bool) -> wasmtime::Result<wit::StepState> {
         let step = Begin { name: &name, parent: parent.as_deref(), is_once: once };
-        Ok(self.attempt.steps.begin(step).await?.into())
+        let standing = self.standing();
+        Ok(self.attempt.steps.begin(step, standing).await?.into())
     }
 
     async fn finish(&mut self, name: String, value: Vec<u8>) -> wasmtime::Result<()> {
@@ -45,6 +46,10 @@ impl wit::Host for Host {
 
     async fn abort(&mut self, message: String) -> wasmtime::Result<()> {
         Err(EarlyReturn(JobError::Fatal(message)).into())
+    }
+
+    async fn diverge(&mut self, message: String) -> wasmtime::Result<()> {
+        Err(Refusal::Diverged(message).into())
     }
 
     async fn wait_for_first(&mut self, waits: Vec<wit::Wait>) -> wasmtime::Result<wit::FirstWait> {

@@ -16,6 +16,7 @@ use crate::imports::open_connections::{OpenConnection, OpenConnections};
 use crate::limits::Limits;
 use crate::output::Output;
 use crate::output::warnings::Warnings;
+use crate::services::continuation::share;
 
 /// The maximum number of connections that an attempt may start in total, including those that have closed.
 const MAX_CONNECTIONS: usize = 1_000;
@@ -63,6 +64,16 @@ impl SocketGate {
         self.opened = 0;
         self.shared.transferred.store(0, Ordering::Relaxed);
         self.shared.warnings.store(Arc::new(Warnings::new(output)));
+    }
+
+    /// Returns the share of its connections that the attempt has started.
+    pub(crate) fn spent_connections(&self) -> f64 {
+        share(self.opened as u64, MAX_CONNECTIONS as u64)
+    }
+
+    /// Returns the share of `max_transfer` that the attempt has used.
+    pub(crate) fn spent_transfer(&self) -> f64 {
+        share(self.shared.transferred.load(Ordering::Relaxed) as u64, self.shared.max_transfer as u64)
     }
 
     /// Returns whether at most half of `MAX_OPEN` connections are open, so that the next attempt can open the rest.
