@@ -148,6 +148,21 @@ tests:
       - { eval_time: 30m, alertname: JobqDiskFull }
       - { eval_time: 30m, alertname: JobqWritesFail }
 
+  - name: jobs are stuck during a rollout, and others stay stuck
+    interval: 1m
+    input_series:
+      - { series: 'jobq_stuck_jobs{job="jobq", instance="a", type="refund"}', values: "5x4 0x20" }
+      - { series: 'jobq_stuck_jobs{job="jobq", instance="a", type="checkout"}', values: "3x25" }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: JobqJobsStuck }
+      - eval_time: 20m
+        alertname: JobqJobsStuck
+        exp_alerts:
+          - exp_labels: { severity: warning, job: jobq, type: checkout }
+            exp_annotations:
+              summary: The code of checkout doesn't fit the history of 3 jobs
+              description: Restore the old code, or guard the change with `patched`. The jobs are dead after seven days.
+
   - name: a trigger rejects all claims for five minutes, and two jobs for longer
     interval: 1m
     input_series:

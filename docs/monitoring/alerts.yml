@@ -41,7 +41,7 @@ groups:
           sum by (job, type) (max by (job, type, outcome) (
             rate(jobq_attempts_total{outcome=~"failed|trapped|timed_out|out_of_fuel|out_of_memory|lost"}[15m])))
           / sum by (job, type) (max by (job, type, outcome) (
-            rate(jobq_attempts_total{outcome!~"snoozed|requeued|cancelled"}[15m]))) > 0.2
+            rate(jobq_attempts_total{outcome!~"snoozed|continued|stuck|requeued|cancelled"}[15m]))) > 0.2
           and sum by (job, type) (max by (job, type, outcome) (
             increase(jobq_attempts_total{outcome=~"failed|trapped|timed_out|out_of_fuel|out_of_memory|lost"}[15m]))) >= 5
         for: 10m
@@ -88,6 +88,15 @@ groups:
         annotations:
           summary: The database rejects updates to {{ $value }} jobs
           description: The daemon's log names the jobs, and `jobq why ID` shows the error.
+
+      - alert: JobqJobsStuck
+        # Jobs are stuck for a moment during a rollout.
+        expr: max by (job, type) (jobq_stuck_jobs) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The code of {{ $labels.type }} doesn't fit the history of {{ $value }} jobs
+          description: Restore the old code, or guard the change with `patched`. The jobs are dead after seven days.
 
       - alert: JobqWritesSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(jobq_write_seconds_bucket[5m]))) > 1

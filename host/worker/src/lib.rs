@@ -35,6 +35,7 @@ pub use self::catalogue::options::{Ceiling, FollowUpLimits, JobTypeOptions};
 pub use self::deployments::gate::{DeploymentGate, GateError};
 pub use self::external::attempts::{external_name, is_external, lease_owner};
 pub use self::external::claims::{ExternalJob, Wanted};
+pub use self::external::continuation::WorkerState;
 pub use self::external::steps::StepRequestError;
 pub use self::external::workers::{ExternalWorkers, LeaseEndReason, Report, Reported};
 pub use self::handlers::deployed::{DeploymentLoader, LoadFailure, LoadedDeployment};

@@ -58,18 +58,26 @@ pub(crate) enum State {
     Stored(Status),
     /// The pending jobs that are [suspended](Waiting::Suspended).
     Suspended,
+    /// The failed jobs that are [stuck](Waiting::Stuck).
+    Stuck,
 }
 
 impl State {
-    /// Returns a parser that accepts `statuses`, and `suspended` if they include `pending`. The clap argument that
-    /// uses it must set `ignore_case`, or clap rejects a state that isn't typed in lower case.
+    /// Returns a parser that accepts `statuses`, `suspended` if they include `pending`, and `stuck` if they include
+    /// `failed`. The clap argument that uses it must set `ignore_case`, or clap rejects a state that isn't typed in lower case.
     pub(crate) fn parser(statuses: &[Status]) -> impl TypedValueParser<Value = Self> + use<> {
         let mut words: Vec<_> = statuses.iter().map(|status| status.as_str()).collect();
         if statuses.contains(&Status::Pending) {
             words.push(Waiting::Suspended.as_str());
         }
-        PossibleValuesParser::new(words)
-            .map(|word| Status::parse(&word.to_lowercase()).map_or(Self::Suspended, Self::Stored))
+        if statuses.contains(&Status::Failed) {
+            words.push(Waiting::Stuck.as_str());
+        }
+        PossibleValuesParser::new(words).map(|word| match Status::parse(&word.to_lowercase()) {
+            Some(status) => Self::Stored(status),
+            None if word.eq_ignore_ascii_case(Waiting::Stuck.as_str()) => Self::Stuck,
+            None => Self::Suspended,
+        })
     }
 
     /// Returns the status that the jobs in this state have.
@@ -77,6 +85,15 @@ impl State {
         match self {
             Self::Stored(status) => status,
             Self::Suspended => Status::Pending,
+            Self::Stuck => Status::Failed,
+        }
+    }
+
+    const fn waiting(self) -> Option<Waiting> {
+        match self {
+            Self::Stored(_) => None,
+            Self::Suspended => Some(Waiting::Suspended),
+            Self::Stuck => Some(Waiting::Stuck),
         }
     }
 }
@@ -92,14 +109,16 @@ impl FilterArgs {
         if self.by.is_some() && self.since.is_none() && self.until.is_none() {
             return Err(Failure::usage("`--by` requires `--since` or `--until`"));
         }
-        let only_suspended = self.status.contains(&State::Suspended);
-        if only_suspended && self.status.len() > 1 {
-            let failure = Failure::usage("`--status suspended` can't be combined with other states");
-            return Err(failure.hint("use `pending`, which includes the suspended jobs"));
+        let narrow = self.status.iter().find_map(|state| Some((state.waiting()?.as_str(), state.status())));
+        if let Some((name, status)) = narrow
+            && self.status.len() > 1
+        {
+            let failure = Failure::usage(format!("`--status {name}` can't be combined with other states"));
+            return Err(failure.hint(format!("use `{status}`, which includes the {name} jobs")));
         }
         Ok(Filter {
             states: self.states(),
-            waiting: only_suspended.then_some(Waiting::Suspended),
+            waiting: self.status.iter().find_map(|state| state.waiting()),
             job_type: self.job_type.clone(),
             key: self.key.clone(),
             group: self.group.clone(),

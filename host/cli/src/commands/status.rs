@@ -88,7 +88,18 @@ fn render_text(
     blocks.extend(daemons::mixed_versions(running, now).into_iter().map(render::note));
     let unserved = report.types.iter().filter_map(|found| found.unserved.as_ref());
     blocks.extend(unserved.map(render::note));
+    blocks.extend(overview.types.iter().filter_map(stuck_note).map(render::note));
     blocks.join("\n")
+}
+
+fn stuck_note(found: &TypeOverview) -> Option<String> {
+    let jobs = match found.stuck {
+        0 => return None,
+        1 => "1 job is".to_owned(),
+        count => format!("{count} jobs are"),
+    };
+    let job_type = cell(&found.job_type, 64);
+    Some(format!("{jobs} stuck on code of `{job_type}` that doesn't fit the history: see `jobq list --status stuck`"))
 }
 
 /// Returns one line for each pause. If the whole queue is paused, that line comes first.

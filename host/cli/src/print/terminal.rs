@@ -48,8 +48,9 @@ pub(crate) const fn status_colour(status: Status) -> Color {
 pub(crate) const fn outcome_colour(outcome: Outcome) -> Color {
     match outcome {
         Outcome::Completed => Color::DarkGreen,
-        Outcome::Cancelled | Outcome::Snoozed | Outcome::Requeued => Color::DarkGrey,
+        Outcome::Cancelled | Outcome::Snoozed | Outcome::Requeued | Outcome::Continued => Color::DarkGrey,
         Outcome::Failed
+        | Outcome::Stuck
         | Outcome::Trapped
         | Outcome::TimedOut
         | Outcome::OutOfFuel

@@ -65,6 +65,8 @@ pub struct TypeCounts {
     running: u64,
     /// The number of jobs that are waiting for a retry.
     failed: u64,
+    /// How many of the failed jobs have a history that doesn't fit the code that last ran them.
+    stuck: u64,
     /// The number of jobs that have failed permanently.
     dead: u64,
     /// When the oldest due job became due; `null` if no job is due.
@@ -87,6 +89,7 @@ impl StatusObject {
             pending: count(&found.counts, Status::Pending),
             running: count(&found.counts, Status::Running),
             failed: count(&found.counts, Status::Failed),
+            stuck: found.stuck,
             dead: count(&found.counts, Status::Dead),
             oldest_due: found.oldest_due.map(Instant),
             unserved: if found.oldest_due.is_some() { unserved(&found.job_type, running, settings, now) } else { None },

@@ -188,7 +188,8 @@ impl From<StoreError> for Problem {
             StoreError::Refused(_) => return Self::bad_request(detail),
             StoreError::Busy => Self::unavailable(detail, 1),
             StoreError::Unreachable(_) => Self::unavailable(detail, 5),
-            StoreError::Full(_) | StoreError::ReadOnly(_) => Self::unavailable(detail, 30),
+            StoreError::Full(_) => Self { code: "disk_full", ..Self::unavailable(detail, 30) },
+            StoreError::ReadOnly(_) => Self::unavailable(detail, 30),
             StoreError::Gone(_)
             | StoreError::Corrupt(_)
             | StoreError::Rewound { .. }

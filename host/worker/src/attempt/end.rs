@@ -4,7 +4,7 @@ use std::str::Utf8Error;
 use std::time::Duration;
 
 use jobq_queue::{AttemptFailure, Next, Outcome, Tries};
-use jobq_sandbox::GuestOutcome;
+use jobq_sandbox::{Continuation, GuestOutcome};
 
 use crate::JobTypeOptions;
 
@@ -21,6 +21,8 @@ pub enum AttemptEnd {
     Fail(AttemptFailure),
     /// `Executor::snooze` for this long.
     Snooze(Duration),
+    /// `Executor::continue_later`, for this reason.
+    Continue(Continuation),
     /// `Executor::requeue`.
     Requeue,
 }
@@ -32,6 +34,7 @@ impl AttemptEnd {
             Self::Complete(_) => Outcome::Completed,
             Self::Fail(failure) => failure.outcome,
             Self::Snooze(_) => Outcome::Snoozed,
+            Self::Continue(_) => Outcome::Continued,
             Self::Requeue => Outcome::Requeued,
         }
     }
@@ -48,6 +51,8 @@ impl AttemptEnd {
 }
 
 /// Decides how an attempt ends. `chance` sets the jitter of delays, and must be uniformly random between 0 and 1.
+///
+/// A handler that has [diverged](GuestOutcome::Diverged) is taken to have left a history that it wrote itself.
 pub fn decide(outcome: GuestOutcome, tries: Tries<'_>, type_options: &JobTypeOptions, chance: f64) -> AttemptEnd {
     let fail = |outcome: Outcome, error: String, requested: Option<Duration>| {
         let next = type_options.policy.after_failure(outcome, tries, requested, chance);
@@ -60,6 +65,8 @@ pub fn decide(outcome: GuestOutcome, tries: Tries<'_>, type_options: &JobTypeOpt
             AttemptEnd::Fail(AttemptFailure { outcome: Outcome::Failed, error, next: Next::Dead })
         }
         GuestOutcome::Snoozed(delay) => AttemptEnd::Snooze(delay),
+        GuestOutcome::Continued(reason) => AttemptEnd::Continue(reason),
+        GuestOutcome::Diverged(error) => fail(Outcome::Failed, error, None),
         GuestOutcome::Trapped(error) => fail(Outcome::Trapped, error, None),
         GuestOutcome::TimedOut(error) => fail(Outcome::TimedOut, error, None),
         GuestOutcome::OutOfFuel(error) => fail(Outcome::OutOfFuel, error, None),
@@ -107,7 +114,7 @@ mod tests {
     }
 
     fn tries(attempt: u32, max_attempts: Option<u32>) -> Tries<'static> {
-        Tries { attempt, max_attempts, earlier: &[], warm: false }
+        Tries { attempt, forgiven: 0, max_attempts, earlier: &[], warm: false }
     }
 
     proptest! {

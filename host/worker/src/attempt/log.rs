@@ -35,7 +35,8 @@ pub(super) fn note_dropped_follow_ups(receipt: &mut Receipt, count: usize) {
     }
 }
 
-fn note(receipt: &mut Receipt, message: String) {
+/// Adds a line of the host to the attempt's log.
+pub(super) fn note(receipt: &mut Receipt, message: String) {
     receipt.lines.push(LogLine {
         attempt: receipt.attempt,
         lease: receipt.lease.token,

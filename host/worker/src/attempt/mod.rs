@@ -5,5 +5,6 @@ pub(crate) mod end;
 pub(crate) mod log;
 pub(crate) mod outbox;
 pub(crate) mod record;
+pub(crate) mod room;
 pub(crate) mod run;
 pub(crate) mod steps;

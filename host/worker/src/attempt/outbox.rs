@@ -1,6 +1,7 @@
 //! The jobs that a running guest enqueues. They are validated immediately, and committed when their step finishes or
 //! the attempt completes.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,6 +28,8 @@ pub(crate) struct Outbox {
     trace_parent: Option<TraceParent>,
     jobs: Mutex<Uncommitted>,
     totals: Mutex<Totals>,
+    /// The job's aliases, as of the last time that a follow-up named a parent that doesn't exist.
+    aliases: Mutex<HashMap<Id, Id>>,
     /// The room that the uncommitted jobs take under the `max_pending` of their patterns.
     rooms: Mutex<Vec<Room>>,
 }
@@ -56,6 +59,7 @@ impl Outbox {
             trace_parent,
             jobs: Mutex::default(),
             totals: Mutex::default(),
+            aliases: Mutex::default(),
             rooms: Mutex::default(),
         }
     }
@@ -74,7 +78,7 @@ impl Outbox {
         let mut job = self.job_types.follow_up(job)?;
         inherit_trace(&mut job, self.trace_parent.as_ref());
 
-        let facts = self.facts(&job, &commits).await?;
+        let facts = self.facts(&mut job, &commits).await?;
         authorize(&self.caller, &job, &facts, &self.job_types)?;
         self.totals.lock().count(&job);
 
@@ -95,19 +99,16 @@ impl Outbox {
         Ok(id_text)
     }
 
-    /// Gathers what is needed to authorise `job`.
-    async fn facts(&self, job: &NewJob, commits: &Commits) -> Result<Facts, FollowUpError> {
+    /// Gathers what is needed to authorise `job`, and replaces the aliases among its parents.
+    async fn facts(&self, job: &mut NewJob, commits: &Commits) -> Result<Facts, FollowUpError> {
         let earlier = self.totals.lock().clone();
         let mut facts = Facts { earlier, is_in_step: commits.include_step(), ..Facts::default() };
         let store = &*self.pool.store;
-        if matches!(self.caller, Caller::Guest(_)) {
-            facts.disk = self.pool.follow_ups.disk(store).await;
-        }
         if backlog_limit(&self.caller, job, &facts, &self.job_types).is_some() {
             facts.pending = self.pool.follow_ups.pending(store, job.job_type.as_str()).await;
         }
-        for dependency in &job.after {
-            let id = &dependency.parent;
+        for dependency in &mut job.after {
+            let id = &mut dependency.parent;
             if facts.parents.contains_key(id) {
                 continue;
             }
@@ -144,17 +145,22 @@ impl Outbox {
         Ok(())
     }
 
-    /// Looks up a job that a follow-up names as its parent. A failed lookup refuses the follow-up, because the store
-    /// doesn't know which jobs the handler may name.
-    async fn parent(&self, id: &Id) -> Result<Option<Parent>, FollowUpError> {
+    /// Looks up a job that a follow-up names as its parent. If `id` is an [alias](jobq_queue::Executor::aliases), it is
+    /// replaced. A failed lookup refuses the follow-up, because the store doesn't know which jobs the handler may name.
+    async fn parent(&self, id: &mut Id) -> Result<Option<Parent>, FollowUpError> {
         if self.jobs().contains(id) {
             return Ok(Some(Parent::Sibling));
         }
-        let log = |error: &StoreError| tracing::debug!("cannot look up the parent of a follow-up: {error}");
-        match retry_transient(|| self.pool.store.find(id), log).await {
-            Ok(found) => Ok(found.map(Parent::from)),
-            Err(error) => Err(FollowUpError::Invalid(format!("cannot look up the job `{id}` to wait for: {error}"))),
+        let store = &self.pool.store;
+        if let Some(job) = look_up(id, || store.find(id)).await? {
+            return Ok(Some(job.into()));
         }
+        if !self.aliases.lock().contains_key(id) {
+            *self.aliases.lock() = look_up(id, || store.aliases(self.lease.job)).await?;
+        }
+        let Some(holder) = self.aliases.lock().get(id).cloned() else { return Ok(None) };
+        *id = holder;
+        Ok(look_up(id, || store.find(id)).await?.map(Parent::from))
     }
 
     /// Returns the id of the job that holds the unique key of `job`: another follow-up of this attempt, or a job in the
@@ -177,6 +183,16 @@ impl Outbox {
         let Ok(Some(job)) = self.pool.store.find(holder).await else { return true };
         job.status == Status::Pending && job.started_at.is_none() && job.lease_until.is_none()
     }
+}
+
+/// Repeats a `read` about the parent `id` of a follow-up while it fails transiently.
+async fn look_up<T, F>(id: &Id, read: impl Fn() -> F) -> Result<T, FollowUpError>
+where
+    F: Future<Output = Result<T, StoreError>>,
+{
+    let log = |error: &StoreError| tracing::debug!("cannot look up the parent of a follow-up: {error}");
+    let found = retry_transient(read, log).await;
+    found.map_err(|error| FollowUpError::Invalid(format!("cannot look up the job `{id}` to wait for: {error}")))
 }
 
 impl JobTypes {
@@ -231,6 +247,10 @@ fn parse_options(json: &str) -> Result<JobOptions, String> {
 impl FollowUps for Outbox {
     async fn enqueue(&self, job: FollowUp, owner: Owner) -> Result<String, FollowUpError> {
         self.database_waits.wait_for(self.add(job, owner)).await
+    }
+
+    fn spent(&self) -> f64 {
+        self.totals.lock().share_of(self.caller.rights())
     }
 }
 

@@ -4,46 +4,67 @@
 //! permanently.
 
 use std::sync::Arc;
+use std::time::Duration;
 
+use jobq_queue::policy::stuck;
 use jobq_queue::{
-    AttemptFailure, AttemptWrite, Claimed, Id, Lease, NewJob, Next, Outcome, Receipt, StoreError, Tries, WriteContext,
+    AttemptFailure, AttemptWrite, Claimed, Id, Lease, NewJob, Next, Outcome, Receipt, Resumed, StoreError, Tries,
+    WriteContext,
 };
 use jobq_sandbox::GuestOutcome;
 
 use super::end::{AttemptEnd, decide};
+use super::log;
 use crate::JobTypeOptions;
 use crate::retry::retry_transient;
 use crate::state::PoolState;
 
-/// Decides how an attempt of job `id` ends. `max_attempts` is the job's own limit, if it overrides its type's.
+/// What decides the fate of a job, besides the outcome of its attempt.
+pub(crate) struct Past {
+    /// The job's own limit of attempts, if it overrides its type's.
+    pub(crate) max_attempts: Option<u32>,
+    /// What the earlier attempts mean for this one, now that it has ended.
+    pub(crate) resumed: Resumed,
+    /// Whether the version that has run is known to have written the job's whole history.
+    pub(crate) is_own_history: bool,
+}
+
+/// Decides how an attempt of job `id` ends.
 ///
 /// If the failure delays the other jobs of the job's group too, the length of that delay is set in `receipt`.
 pub(crate) async fn conclude(
     pool: &PoolState,
     id: &Id,
     receipt: &mut Receipt,
-    max_attempts: Option<u32>,
+    past: Past,
     outcome: GuestOutcome,
     type_options: &JobTypeOptions,
 ) -> AttemptEnd {
-    if let GuestOutcome::Failed { after, .. } = &outcome {
-        receipt.group_hold = type_options.group_hold(*after);
+    let Past { max_attempts, resumed: Resumed { forgiven, stuck_since, .. }, is_own_history } = past;
+    match &outcome {
+        GuestOutcome::Failed { after, .. } => receipt.group_hold = type_options.group_hold(*after),
+        GuestOutcome::Continued(reason) => log::note(receipt, reason.note()),
+        GuestOutcome::Diverged(error) if !is_own_history => {
+            let stuck_for = stuck_since.map_or(Duration::ZERO, |since| pool.store.now().since(since));
+            return AttemptEnd::Fail(stuck::failure(error.clone(), stuck_for));
+        }
+        _ => {}
     }
 
     // Loading the earlier outcomes costs a query, so skip it unless the retry policy has rules for specific outcomes.
     let has_failed = !matches!(outcome, GuestOutcome::Completed(_));
     let needs_earlier = has_failed && receipt.attempt > 1 && !type_options.policy.by_outcome.is_empty();
-    let earlier = if needs_earlier { earlier_outcomes(pool, id).await } else { Vec::new() };
+    let earlier = if needs_earlier { earlier_outcomes(pool, id, forgiven).await } else { Vec::new() };
 
-    let tries = Tries { attempt: receipt.attempt, max_attempts, earlier: &earlier, warm: receipt.warm };
+    let tries = Tries { attempt: receipt.attempt, forgiven, max_attempts, earlier: &earlier, warm: receipt.warm };
     decide(outcome, tries, type_options, fastrand::f64())
 }
 
-/// Returns how the earlier attempts of a job ended.
+/// Returns how the earlier attempts of a job ended, except the first `forgiven`.
 ///
 /// If the store fails permanently, this returns an empty list without logging the error. Recording the attempt's
 /// outcome will then fail too, and the error is logged there.
-async fn earlier_outcomes(pool: &PoolState, id: &Id) -> Vec<Outcome> {
+async fn earlier_outcomes(pool: &PoolState, id: &Id, forgiven: u32) -> Vec<Outcome> {
     let report = |error: &StoreError| {
         if error.is_transient() {
             pool.health.store_failed(format_args!("read the earlier attempts of job {id}"), error);
@@ -54,7 +75,8 @@ async fn earlier_outcomes(pool: &PoolState, id: &Id) -> Vec<Outcome> {
     loop {
         let page = retry_transient(|| pool.store.attempt_page(id, after), report).await;
         let Ok(page) = page else { return Vec::new() };
-        outcomes.extend(page.attempts.iter().map(|attempt| attempt.outcome));
+        let counted = page.attempts.iter().filter(|attempt| attempt.attempt > forgiven);
+        outcomes.extend(counted.map(|attempt| attempt.outcome));
         after = page.next;
         if after.is_none() {
             return outcomes;
@@ -65,18 +87,14 @@ async fn earlier_outcomes(pool: &PoolState, id: &Id) -> Vec<Outcome> {
 /// Records the outcome of an attempt of job `id`, retrying transient errors for as long as they last.
 pub(crate) async fn record(pool: &PoolState, id: &Id, receipt: &Receipt, end: &AttemptEnd, follow_ups: &[NewJob]) {
     let write = move || try_record(pool, WriteContext::local(), id, receipt, end, follow_ups);
-    let mut waits_for_room = false;
+    let mut waiting = None;
     let report = |error: &StoreError| {
         pool.health.store_failed(format_args!("record the outcome of job {id}"), error);
-        if matches!(error, StoreError::Full(_)) && !waits_for_room {
-            waits_for_room = true;
-            pool.attempts.waiting_for_room.send_modify(|count| *count += 1);
+        if matches!(error, StoreError::Full(_)) {
+            waiting.get_or_insert_with(|| pool.attempts.wait_for_room());
         }
     };
     _ = retry_transient(write, report).await;
-    if waits_for_room {
-        pool.attempts.waiting_for_room.send_modify(|count| *count -= 1);
-    }
 }
 
 /// Records the outcome of an attempt of job `id`, and logs it. If the table refuses a result, the job is recorded as
@@ -127,6 +145,7 @@ async fn write(
         }
         AttemptEnd::Fail(failure) => pool.store.fail(context, receipt, failure).await,
         AttemptEnd::Snooze(delay) => pool.store.snooze(context, receipt, delay).await,
+        AttemptEnd::Continue(_) => pool.store.continue_later(context, receipt).await,
         AttemptEnd::Requeue => pool.store.requeue(receipt).await,
     }
 }

@@ -16,7 +16,7 @@ use super::database_waits::DatabaseWaits;
 use super::end::unreadable_payload;
 use super::outbox::Outbox;
 use super::steps::JobSteps;
-use super::{log, record};
+use super::{log, record, room};
 use crate::deployments::serving::Serving;
 use crate::machine::dispatch::Event;
 use crate::machine::leases::Start;
@@ -84,10 +84,14 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, source: Source, hand
     if let GuestOutcome::HostShortage(reason) = &outcome {
         pause_after_shortage(job, reason, &handle).await;
     }
+    if matches!(outcome, GuestOutcome::Completed(_)) {
+        room::wait(&pool, &job.id, &follow_ups).await;
+    }
     drop(slot);
 
     // 4. Decide what becomes of the job, and record that.
-    let end = record::conclude(&pool, &job.id, &mut receipt, job.max_attempts, outcome, type_options).await;
+    let past = invocation.steps.past().await;
+    let end = record::conclude(&pool, &job.id, &mut receipt, past, outcome, type_options).await;
     if let Some(span) = span {
         span.end(&end);
     }
@@ -308,7 +312,7 @@ impl<'a> Invocation<'a> {
         let digest = handler.digest();
         let is_plugin = digest.is_some();
         let outbox = Arc::new(Outbox::new(pool.clone(), job_types.clone(), job, is_plugin, waits.clone()));
-        let steps = Arc::new(JobSteps::new(pool.clone(), outbox.clone(), job, digest, type_options.clone(), waits));
+        let steps = Arc::new(JobSteps::new(pool.clone(), outbox.clone(), job, digest, job_types, waits));
         Self { job, handler, type_options, steps, outbox }
     }
 
@@ -365,7 +369,8 @@ impl<'a> Invocation<'a> {
             job_type: job.job_type.to_string(),
             payload,
             attempt: job.attempt,
-            max_attempts: self.type_options.policy.limit(job.max_attempts, job.attempt),
+            max_attempts: self.type_options.policy.last_attempt(job.max_attempts, job.resumed.forgiven, job.attempt),
+            has_started: job.has_started,
             enqueued_at: job.created_at.into(),
             scheduled_at: job.scheduled_at.into(),
             trace_parent: job.trace_parent.as_ref().map(ToString::to_string),

@@ -3,12 +3,13 @@
 //! The steps are loaded on first use, and each write completes before the guest continues.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use async_trait::async_trait;
 use jobq_queue::{
-    Claimed, Digest, Id, JobType, Lease, NamedWait, NextTry, Outcome, StepBegin, StepFail, StepFinish, StepWait,
-    StepWrite, StoreError, Tries, WaitCondition, WaitReply, WriteContext,
+    Claimed, Digest, Id, JobType, Lease, NamedWait, NextTry, Outcome, Resumed, StepBegin, StepFail, StepFinish,
+    StepWait, StepWrite, StoreError, Tries, WaitCondition, WaitReply, WriteContext,
 };
 use jobq_sandbox::{
     RecordedStep, StepError, StepFailure, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited,
@@ -17,11 +18,12 @@ use tokio::sync::Mutex;
 
 use super::database_waits::DatabaseWaits;
 use super::outbox::Outbox;
-use super::record::with_follow_ups;
-use crate::JobTypeOptions;
+use super::record::{Past, with_follow_ups};
+use super::room;
 use crate::machine::steps::{Next, StepCache, recorded};
 use crate::retry::retry_transient;
 use crate::state::PoolState;
+use crate::{JobTypeOptions, JobTypes};
 
 /// The steps of one attempt.
 pub(crate) struct JobSteps {
@@ -34,10 +36,15 @@ pub(crate) struct JobSteps {
     attempt: u32,
     /// The job's own maximum number of attempts.
     max_attempts: Option<u32>,
+    /// The most tries that a step may ask for.
+    max_tries: u32,
+    resumed: Resumed,
     digest: Option<Digest>,
     type_options: Arc<JobTypeOptions>,
     /// Whether earlier attempts have stored steps.
     has_stored: bool,
+    /// Whether any of those was written by another version of the handler.
+    has_other_version: AtomicBool,
     cache: Mutex<StepCache>,
 }
 
@@ -47,9 +54,10 @@ impl JobSteps {
         outbox: Arc<Outbox>,
         job: &Claimed,
         digest: Option<Digest>,
-        type_options: Arc<JobTypeOptions>,
+        job_types: &JobTypes,
         database_waits: DatabaseWaits,
     ) -> Self {
+        let resolved = job_types.resolve(job.job_type.as_str());
         Self {
             pool,
             outbox,
@@ -59,9 +67,12 @@ impl JobSteps {
             lease: job.lease.clone(),
             attempt: job.attempt,
             max_attempts: job.max_attempts,
+            max_tries: resolved.ceiling().map_or(u32::MAX, |(_, ceiling)| ceiling.options.policy.max_attempts),
+            resumed: job.resumed,
             digest,
-            type_options,
+            type_options: resolved.options.clone(),
             has_stored: job.has_steps,
+            has_other_version: AtomicBool::new(false),
             cache: Mutex::default(),
         }
     }
@@ -71,19 +82,45 @@ impl JobSteps {
         self.has_stored || !self.cache.lock().await.is_empty()
     }
 
+    /// Returns what decides the job's fate, once the handler has ended.
+    pub(crate) async fn past(&self) -> Past {
+        let mut resumed = self.resumed;
+        if self.cache.lock().await.has_progressed() {
+            resumed.forgiven = self.attempt.saturating_sub(1);
+        }
+        let is_own_history = self.digest.is_some() && !self.has_other_version.load(Ordering::Relaxed);
+        Past { max_attempts: self.max_attempts, resumed, is_own_history }
+    }
+
     /// Repeats a call to the store while it fails transiently, because a locked database or a full disk must not end
     /// the attempt. If the lease is lost meanwhile, the guest is stopped, which drops this future.
     async fn retried<T, F>(&self, what: &str, call: impl Fn() -> F) -> Result<T, StepError>
     where
         F: Future<Output = Result<T, StoreError>>,
     {
+        let mut waiting = None;
         let report = |error: &StoreError| {
             // A refusal is the guest's mistake, and says nothing about the health of the store.
             if !matches!(error, StoreError::Refused(_)) {
                 self.pool.health.store_failed(format_args!("{what} of job {}", self.id), error);
             }
+            if matches!(error, StoreError::Full(_)) {
+                waiting
+                    .get_or_insert_with(|| (self.pool.attempts.wait_for_room(), self.database_waits.pause_for_room()));
+            }
         };
         self.database_waits.wait_for(retry_transient(call, report)).await.map_err(step_error)
+    }
+
+    fn begin_request(&self, name: &str, parent: Option<&str>, position: u32) -> StepBegin {
+        StepBegin {
+            lease: self.lease.clone(),
+            attempt: self.attempt,
+            digest: self.digest,
+            name: name.to_owned(),
+            parent: parent.map(str::to_owned),
+            position,
+        }
     }
 }
 
@@ -96,6 +133,7 @@ impl Steps for JobSteps {
         let load = || self.pool.store.load_steps(self.lease.clone());
         let stored = self.retried("load the steps", load).await?.ok_or(StepError::LeaseLost)?;
         let steps = stored.iter().map(|step| recorded(&step.record, None)).collect();
+        self.has_other_version.store(stored.iter().any(|step| step.record.digest != self.digest), Ordering::Relaxed);
         *self.cache.lock().await = StepCache::load(stored);
         Ok(steps)
     }
@@ -107,14 +145,7 @@ impl Steps for JobSteps {
             Next::Write { position, earlier_tries } => (position, earlier_tries),
         };
 
-        let request = StepBegin {
-            lease: self.lease.clone(),
-            attempt: self.attempt,
-            digest: self.digest,
-            name: name.to_owned(),
-            parent: parent.map(str::to_owned),
-            position,
-        };
+        let request = self.begin_request(name, parent, position);
         let write =
             self.retried("begin a step", || self.pool.store.begin_step(WriteContext::local(), request.clone())).await?;
         if write == StepWrite::NotDue {
@@ -132,8 +163,13 @@ impl Steps for JobSteps {
             return Err(StepError::TotalTooLarge);
         }
 
-        let asked = Instant::now();
         let follow_ups = self.outbox.jobs().of_step(name)?;
+        if room::require(&self.pool, &follow_ups).await.is_err() {
+            let _pause = self.database_waits.pause_for_room();
+            room::wait(&self.pool, &self.id, &follow_ups).await;
+        }
+
+        let asked = Instant::now();
         let holders = self.outbox.jobs().holders_of_step(name);
         let finish = || {
             let lease = self.lease.clone();
@@ -163,7 +199,9 @@ impl Steps for JobSteps {
         tries: Option<u32>,
     ) -> Result<bool, StepError> {
         let mut cache = self.cache.lock().await;
-        let failed = FailedTry { retry, earlier_failures: cache.failures(name), limit: tries.or(self.max_attempts) };
+        let tries = tries.map(|tries| tries.min(self.max_tries));
+        let failed =
+            FailedTry { retry, earlier_failures: cache.failures(name), tries, max_attempts: self.max_attempts };
         let request = failed.request(&self.lease, name, &failure, &self.type_options);
         written(
             self.retried("store a step", || self.pool.store.fail_step(WriteContext::local(), request.clone())).await?,
@@ -207,6 +245,36 @@ impl Steps for JobSteps {
         }
         Ok(waited)
     }
+
+    async fn store_patch(&self, marker: &str, parent: Option<&str>) -> Result<(), StepError> {
+        let mut cache = self.cache.lock().await;
+        let position = cache.positions([marker].into_iter())?[0];
+        let request = self.begin_request(marker, parent, position);
+        let store = || self.pool.store.store_patch(WriteContext::local(), request.clone());
+        written(self.retried("store a patch", store).await?)?;
+        cache.waiting(marker, position);
+        cache.finished("true".len());
+        Ok(())
+    }
+
+    async fn drop_patches(&self, markers: Vec<String>) -> Result<(), StepError> {
+        let drop = || self.pool.store.drop_patches(WriteContext::local(), self.lease.clone(), markers.clone());
+        written(self.retried("drop a patch", drop).await?)?;
+        self.cache.lock().await.dropped(&markers);
+        Ok(())
+    }
+
+    fn has_follow_ups_outside_steps(&self) -> bool {
+        self.outbox.jobs().has_any_outside_steps()
+    }
+
+    fn waits_for_room(&self) -> u32 {
+        self.database_waits.waits_for_room()
+    }
+
+    fn is_stopping(&self) -> bool {
+        self.pool.lifecycle.stopping.is_cancelled()
+    }
 }
 
 /// Converts the store's reply to a step's write into what the handler receives.
@@ -233,8 +301,10 @@ pub struct FailedTry {
     pub retry: StepRetry,
     /// How many earlier tries have failed.
     pub earlier_failures: u32,
-    /// How many tries may fail: the step's own limit, or else the job's. If `None`, the job type's limit applies.
-    pub limit: Option<u32>,
+    /// How many tries may fail, if the step says so. No limit for the job's attempts applies then.
+    pub tries: Option<u32>,
+    /// The job's own limit of attempts, if it overrides its type's.
+    pub max_attempts: Option<u32>,
 }
 
 impl FailedTry {
@@ -248,12 +318,17 @@ impl FailedTry {
             StepRetry::Backoff => None,
         };
         let earlier = vec![Outcome::Failed; self.earlier_failures as usize];
-        let tries =
-            Tries { attempt: self.earlier_failures + 1, max_attempts: self.limit, earlier: &earlier, warm: false };
-        match type_options.policy.after_failure(Outcome::Failed, tries, asked, chance) {
-            jobq_queue::Next::Retry(delay) => NextTry::After(delay),
-            jobq_queue::Next::Dead => NextTry::Never,
+        let attempt = self.earlier_failures + 1;
+        let so_far = Tries { attempt, forgiven: 0, max_attempts: self.max_attempts, earlier: &earlier, warm: false };
+        let policy = &type_options.policy;
+        let is_final = match self.tries {
+            Some(tries) => attempt >= tries,
+            None => policy.after_failure(Outcome::Failed, so_far, asked, chance) == jobq_queue::Next::Dead,
+        };
+        if is_final {
+            return NextTry::Never;
         }
+        NextTry::After(asked.unwrap_or_else(|| policy.delay(Outcome::Failed, so_far, chance)))
     }
 
     /// Returns the request that stores this try of the step `name`.
@@ -316,14 +391,14 @@ mod tests {
     #[test]
     fn a_damaged_database_is_named_and_does_not_kill_the_job() {
         let refusal = step_error(StoreError::Corrupt("page 7".to_owned())).of("step", "charge");
-        assert!(refusal.message.contains("the database is damaged: page 7"), "{refusal}");
-        assert!(!refusal.is_fatal);
+        let jobq_sandbox::Refusal::Failed(message) = refusal else { panic!("{refusal:?}") };
+        assert!(message.contains("the database is damaged: page 7"), "{message}");
     }
 
     use std::time::Duration;
 
-    fn next(retry: StepRetry, earlier_failures: u32, limit: Option<u32>) -> NextTry {
-        FailedTry { retry, earlier_failures, limit }.next(&JobTypeOptions::default(), 0.5)
+    fn next(retry: StepRetry, earlier_failures: u32, tries: Option<u32>) -> NextTry {
+        FailedTry { retry, earlier_failures, tries, max_attempts: None }.next(&JobTypeOptions::default(), 0.5)
     }
 
     #[test]

@@ -84,11 +84,10 @@ pub enum Denial {
         /// The guest's own type.
         guest: JobType,
     },
-    /// The database's disk is too full for a guest's jobs.
-    #[error("the database's disk is almost full, and has used up half of its `disk_reserve`; free some space")]
-    DiskFull,
-    /// The database's disk is too full for the jobs of a client or of the command line.
-    #[error("the database's disk has {free} free, and new jobs would leave less than its `disk_reserve` of {reserve}")]
+    /// The database's disk is too full for a write of a client or of the command line.
+    #[error(
+        "the database's disk has {free} free, and this write would leave less than its `disk_reserve` of {reserve}"
+    )]
     DiskReserve {
         /// The free space, such as `12 MiB`.
         free: String,

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 
 use jobq_queue::{Id, Job, JobType, NewJob, Status, Storage};
 
+use super::caller::Rights;
+
 /// The facts about one new job. The default describes an empty queue and a caller that has created nothing.
 #[derive(Debug, Default)]
 pub struct Facts {
@@ -15,8 +17,6 @@ pub struct Facts {
     pub is_in_step: bool,
     /// How many jobs of its type are waiting. This is only needed if it has a `backlog_limit`.
     pub pending: u64,
-    /// The database's disk, if it can be measured. This is only needed for a guest.
-    pub disk: Option<DiskSpace>,
 }
 
 /// A job that a new job names as its parent.
@@ -68,6 +68,11 @@ impl Totals {
     pub fn count(&mut self, job: &NewJob) {
         self.jobs += 1;
         self.dependencies += job.after.len();
+    }
+
+    /// Returns the highest share of a limit in `rights` that the jobs take, from 0 to 1.
+    pub fn share_of(&self, rights: Rights) -> f64 {
+        (self.jobs as f64 / rights.max_jobs as f64).max(self.dependencies as f64 / rights.max_dependencies as f64)
     }
 
     /// Counts a follow-up that isn't a duplicate towards the backlog of its type.

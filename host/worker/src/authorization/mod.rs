@@ -16,7 +16,6 @@ mod denial;
 mod facts;
 
 use jobq_queue::{Dependency, JobType, NewJob, Priority, Status};
-use jobq_sandbox::DiskReserve;
 
 pub use self::backlog::backlog_limit;
 pub use self::caller::{Caller, Guest, Rights, Token};
@@ -32,17 +31,11 @@ use crate::JobTypes;
 pub fn authorize(caller: &Caller, job: &NewJob, facts: &Facts, job_types: &JobTypes) -> Result<(), Denial> {
     let rights = caller.rights();
     caller.check_type(job.job_type.as_str(), job_types)?;
-    // An attempt's follow-ups are accepted and wait, because refusing them would fail the attempt.
-    if matches!(caller, Caller::Client(_) | Caller::CommandLine)
-        && let Some(suspension) = job_types.resolve(job.job_type.as_str()).suspension()
-    {
-        return Err(Denial::Suspended(suspension));
-    }
     check_totals(&rights, job, &facts.earlier)?;
     check_ceiling(caller, job.job_type.as_str(), Some(job.priority), job.max_attempts, job_types)?;
     if let Caller::Guest(guest) = caller {
         check_options(&guest.job_type, job, job_types)?;
-        check_room(caller, &guest.job_type, job, facts, job_types)?;
+        check_backlog(caller, &guest.job_type, job, facts, job_types)?;
     }
     for dependency in &job.after {
         check_parent(caller, dependency, facts, job_types)?;
@@ -107,32 +100,20 @@ fn check_options(guest: &JobType, job: &NewJob, job_types: &JobTypes) -> Result<
     Ok(())
 }
 
-/// Checks that the disk and the backlog have room for a follow-up.
-fn check_room(
+/// Checks that the backlog has room for a follow-up.
+fn check_backlog(
     caller: &Caller,
     guest: &JobType,
     job: &NewJob,
     facts: &Facts,
     job_types: &JobTypes,
 ) -> Result<(), Denial> {
-    // Follow-ups may use the reserve, so that accepted work can finish. Only the last of it is kept for results and
-    // deletions, because a handler could otherwise make the disk too full to recover.
-    if let Some(disk) = &facts.disk
-        && disk.free < last_reserve(job_types.resolve(guest.as_str()).options.limits.disk_reserve, disk)
-    {
-        return Err(Denial::DiskFull);
-    }
     if let Some(max) = backlog_limit(caller, job, facts, job_types)
         && facts.pending + facts.earlier.added_of(&job.job_type) >= max
     {
         return Err(Denial::over_limit(format!("another waiting `{}` job", job.job_type), "max_pending", max, guest));
     }
     Ok(())
-}
-
-/// Returns the bytes that even follow-ups must leave free: half of the reserve, or of the default if that is less.
-fn last_reserve(reserve: DiskReserve, disk: &DiskSpace) -> u64 {
-    reserve.bytes(disk.total).min(DiskReserve::Auto.bytes(disk.total)) / 2
 }
 
 /// Checks that the caller may name a parent, and that the parent doesn't keep the job from ever starting.

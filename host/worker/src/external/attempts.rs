@@ -11,7 +11,7 @@ use jobq_sandbox::GuestOutcome;
 
 use crate::JobTypeOptions;
 use crate::attempt::end::timed_out;
-use crate::attempt::record;
+use crate::attempt::record::{self, Past};
 use crate::state::PoolState;
 
 /// Returns the [owner](crate::Wanted::owner) that an external worker's lease was claimed for.
@@ -49,7 +49,7 @@ pub(crate) async fn end(
     let mut receipt = Receipt {
         lease: lease.clone(),
         job_type: job.job_type.clone(),
-        scheduled_at: job.scheduled_at,
+        scheduled_at: job.resumed.continued_at.unwrap_or(job.scheduled_at),
         attempt: job.attempt,
         duration: pool.store.now().since(job.started_at),
         fuel: None,
@@ -58,11 +58,22 @@ pub(crate) async fn end(
         digest: None,
         lines: Vec::new(),
         drops_steps: job.has_steps && !type_options.keep_steps,
+        was_stuck: job.resumed.stuck_since.is_some(),
         trace_parent: job.trace_parent.clone(),
         group_hold: None,
     };
-    let end = record::conclude(pool, &job.id, &mut receipt, job.max_attempts, outcome, &type_options).await;
+    // The daemon can't see which version of the handler a worker runs.
+    let past = Past { max_attempts: job.max_attempts, resumed: job.resumed, is_own_history: false };
+    let end = record::conclude(pool, &job.id, &mut receipt, past, outcome, &type_options).await;
     record::try_record(pool, context, &job.id, &receipt, &end, follow_ups).await
+}
+
+/// Restarts the timeout of an attempt if `error` says that its write has to wait for disk space.
+pub(crate) fn note_error(pool: &PoolState, lease: &Lease, job: &HeldJob, error: &StoreError) {
+    if matches!(error, StoreError::Full(_)) {
+        let timeout = JobTypeOptions::of_attempt(job).timeout(job.timeout);
+        pool.refused_for_room.restart_timeout(lease, timeout.max(job.rules.lease));
+    }
 }
 
 /// Renews the leases of all external workers. They renew their leases through a daemon, so this is called when they may
@@ -90,6 +101,9 @@ pub(crate) async fn time_out(pool: &Arc<PoolState>) -> Result<(), StoreError> {
     let states = pool.store.lease_states(late.clone()).await?;
     for (lease, state) in late.into_iter().zip(states) {
         let LeaseState::Held(job) = state else { continue };
+        if pool.refused_for_room.has_time_left(&lease) {
+            continue;
+        }
         let outcome = timed_out(JobTypeOptions::of_attempt(&job).timeout(job.timeout));
         let shared = pool.clone();
         // The attempts are ended concurrently, so that the writes share a commit.

@@ -227,6 +227,7 @@ impl ExternalClaims {
             lease: options.lease,
             rules: Arc::new(options.job_types.rules(&wanted.types)),
             worker: wanted.name_for_claim(),
+            changes: self.pool.wakeups.writes(),
         };
 
         let jobs = wanted.limit.min(MAX_JOBS_IN_PROGRESS) as u32;
@@ -315,7 +316,11 @@ async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims, H
         match std::mem::replace(&mut claimed.payload, Ok(String::new())) {
             Ok(payload) => granted.jobs.push(ExternalJob {
                 payload,
-                max_attempts: type_options.policy.limit(claimed.max_attempts, claimed.attempt),
+                max_attempts: type_options.policy.last_attempt(
+                    claimed.max_attempts,
+                    claimed.resumed.forgiven,
+                    claimed.attempt,
+                ),
                 timeout: type_options.timeout(claimed.timeout),
                 held: *held,
                 claimed,

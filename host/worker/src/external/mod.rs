@@ -2,6 +2,7 @@
 
 pub(crate) mod attempts;
 pub(crate) mod claims;
+pub(crate) mod continuation;
 pub(crate) mod steps;
 pub(crate) mod wait_queue;
 mod waits;

@@ -9,10 +9,12 @@ use jobq_queue::{
 };
 use jobq_sandbox::{Begin, Patch, Refusal, Replay, StepError, StepFailure, StepLimits, StepRetry, StepState};
 
-use super::attempts::end;
+use super::attempts::{end, note_error};
+use super::continuation::{self, WorkerState};
 use super::workers::{ExternalWorkers, LeaseEndReason, Report, Reported, cut, in_trace_of};
 use crate::JobTypeOptions;
 use crate::attempt::record::with_follow_ups;
+use crate::attempt::room;
 use crate::attempt::steps::FailedTry;
 use crate::attempt::steps::written;
 use crate::machine::steps::{StepCache, outcome, replay};
@@ -26,6 +28,9 @@ pub enum StepRequestError {
     /// The request is refused, and the attempt has ended with this error.
     #[error("{0}")]
     Refused(String),
+    /// The attempt has ended, and the job continues in the next.
+    #[error("the job continues in a new attempt")]
+    Continued,
     /// The store has failed.
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -45,10 +50,10 @@ pub(super) enum Obstacle {
 
 /// The attempt that a request is about, and who makes the request.
 #[derive(Clone, Copy)]
-struct Request<'a> {
-    context: &'a WriteContext,
-    lease: &'a Lease,
-    job: &'a HeldJob,
+pub(super) struct Request<'a> {
+    pub(super) context: &'a WriteContext,
+    pub(super) lease: &'a Lease,
+    pub(super) job: &'a HeldJob,
 }
 
 /// The calls that an external worker makes for its handler's steps. It can safely repeat any of them.
@@ -67,10 +72,10 @@ impl ExternalWorkers {
         context: &WriteContext,
         lease: &Lease,
         step: Begin<'_>,
-        reached: &[String],
+        worker: WorkerState<'_>,
     ) -> Result<StepState, StepRequestError> {
         let job = self.held_job(lease).await?;
-        let begun = self.try_begin(Request { context, lease, job: &job }, step, reached).await;
+        let begun = self.try_begin(Request { context, lease, job: &job }, step, worker).await;
         self.end_if_refused(context, lease, &job, begun, "step", step.name).await
     }
 
@@ -133,7 +138,7 @@ impl ExternalWorkers {
     pub async fn abort(&self, context: &WriteContext, lease: &Lease, error: String) -> Result<Reported, StoreError> {
         // Report before checking the lease. Otherwise a suspension could commit between the check and the report.
         let reported = self.report(context, lease, Report::Fatal(error.clone())).await?;
-        if self.state(lease).await? != LeaseState::Ended(Outcome::Snoozed) {
+        if !is_suspended(&self.state(lease).await?) {
             return Ok(reported);
         }
         let error = cut(error, StepLimits::MESSAGE * 4);
@@ -152,7 +157,7 @@ impl ExternalWorkers {
 }
 
 impl ExternalWorkers {
-    async fn try_begin(&self, request: Request<'_>, step: Begin<'_>, reached: &[String]) -> Checked<StepState> {
+    async fn try_begin(&self, request: Request<'_>, step: Begin<'_>, worker: WorkerState<'_>) -> Checked<StepState> {
         let Request { lease, job, .. } = request;
         StepLimits::check_name(step.name)?;
         let mut earlier_tries = 0;
@@ -169,8 +174,16 @@ impl ExternalWorkers {
 
         let records = self.step_records(job).await?;
         check_parent(&records, lease, step.parent)?;
-        replay(&records, lease, reached).begin(step)?;
-        match self.write_begin(request, &records, step.name, step.parent).await? {
+        let mut replay = replay(&records, lease, worker.reached);
+        replay.begin(step)?;
+        let is_repeated = is_running(&records, lease, step.name);
+        if !is_repeated && continuation::reason(job, lease, &records, worker, self.pool.store.now()).is_some() {
+            return Ok(StepState::Backoff);
+        }
+        self.drop_patches(request, replay.take_passed_patches(step.parent)).await?;
+
+        let begin = begin_request(request, &records, step.name, step.parent)?;
+        match self.pool.store.begin_step(request.context, begin).await? {
             StepWrite::NotDue => Ok(StepState::Backoff),
             write => Ok(written(write).map(|()| StepState::Open { earlier_tries })?),
         }
@@ -193,6 +206,7 @@ impl ExternalWorkers {
             if value.len() > StepCache::without_outcomes(&records).room() {
                 return Err(StepError::TotalTooLarge.into());
             }
+            room::require(&self.pool, &follow_ups).await?;
         }
         let follow_ups = in_trace_of(job, follow_ups);
         let value = value.into_bytes();
@@ -224,7 +238,8 @@ impl ExternalWorkers {
                 Some(_) => Err(StepError::NotOpen.into()),
             };
         }
-        let failed = FailedTry { retry, earlier_failures: stored.record.failures, limit: tries.or(job.max_attempts) };
+        let failed =
+            FailedTry { retry, earlier_failures: stored.record.failures, tries, max_attempts: job.max_attempts };
         let fail = failed.request(lease, name, &failure, &JobTypeOptions::of_attempt(job));
         written(self.pool.store.fail_step(context, fail.clone()).await?)?;
         self.pool.events.step_failed(&job.id, &job.job_type, &fail);
@@ -243,33 +258,19 @@ impl ExternalWorkers {
         StepLimits::check_name(&marker)?;
         let records = self.step_records(job).await?;
         let patch = replay(&records, lease, reached).patch(id, parent);
-        if patch == Patch::New {
-            written(self.write_begin(request, &records, &marker, Some(Replay::OPTIONAL)).await?)?;
-            let value = b"true".to_vec();
-            let finish =
-                StepFinish { lease: lease.clone(), name: marker, value, follow_ups: Vec::new(), holders: Vec::new() };
-            written(self.pool.store.finish_step(context, finish).await?)?;
+        if patch == Patch::Missed {
+            return Ok(false);
         }
-        Ok(patch != Patch::Missed)
+        // A marker that exists is stored again, which tells later requests that this attempt has asked about it.
+        written(self.pool.store.store_patch(context, begin_request(request, &records, &marker, parent)?).await?)?;
+        Ok(true)
     }
 
-    async fn write_begin(
-        &self,
-        request: Request<'_>,
-        records: &[StepRecord],
-        name: &str,
-        parent: Option<&str>,
-    ) -> Checked<StepWrite> {
-        let Request { context, lease, job } = request;
-        let begin = StepBegin {
-            lease: lease.clone(),
-            attempt: job.attempt,
-            digest: None,
-            name: name.to_owned(),
-            parent: parent.map(str::to_owned),
-            position: StepCache::without_outcomes(records).positions([name].into_iter())?[0],
-        };
-        Ok(self.pool.store.begin_step(context, begin).await?)
+    pub(super) async fn drop_patches(&self, request: Request<'_>, markers: Vec<String>) -> Checked<()> {
+        if markers.is_empty() {
+            return Ok(());
+        }
+        Ok(written(self.pool.store.drop_patches(request.context, request.lease.clone(), markers).await?)?)
     }
 
     /// Ends the attempt if `result` is a refusal of the step, wait or patch `name`. `kind` says which it is.
@@ -284,14 +285,19 @@ impl ExternalWorkers {
     ) -> Result<T, StepRequestError> {
         let error = match result {
             Ok(value) => return Ok(value),
-            Err(Obstacle::Store(error)) => return Err(error.into()),
+            Err(Obstacle::Store(error)) => {
+                note_error(&self.pool, lease, job, &error);
+                return Err(error.into());
+            }
             Err(Obstacle::Step(StepError::LeaseLost)) => {
                 return Err(StepRequestError::LeaseEnded(LeaseEndReason::Lost));
             }
             Err(Obstacle::Step(error)) => error,
         };
         let refusal = error.of(kind, &cut(name.to_owned(), StepLimits::NAME));
-        Err(StepRequestError::Refused(self.refuse(context, lease, job, refusal).await?))
+        let continues = matches!(refusal, Refusal::Continue(_));
+        let message = self.refuse(context, lease, job, refusal).await?;
+        Err(if continues { StepRequestError::Continued } else { StepRequestError::Refused(message) })
     }
 
     /// Ends the attempt with a refusal, and returns its message.
@@ -302,7 +308,7 @@ impl ExternalWorkers {
         job: &HeldJob,
         refusal: Refusal,
     ) -> Result<String, StoreError> {
-        let message = refusal.message.clone();
+        let message = refusal.to_string();
         end(&self.pool, context, lease, job, refusal.into(), &[]).await?;
         Ok(message)
     }
@@ -327,8 +333,31 @@ impl ExternalWorkers {
     }
 }
 
+/// Returns whether a wait has ended the attempt.
+pub(super) const fn is_suspended(state: &LeaseState) -> bool {
+    matches!(state, LeaseState::Ended(Outcome::Snoozed | Outcome::Continued))
+}
+
+fn begin_request(
+    Request { lease, job, .. }: Request<'_>,
+    records: &[StepRecord],
+    name: &str,
+    parent: Option<&str>,
+) -> Result<StepBegin, StepError> {
+    Ok(StepBegin {
+        lease: lease.clone(),
+        attempt: job.attempt,
+        digest: None,
+        name: name.to_owned(),
+        parent: parent.map(str::to_owned),
+        position: StepCache::without_outcomes(records).positions([name].into_iter())?[0],
+    })
+}
+
+fn is_running(records: &[StepRecord], lease: &Lease, name: &str) -> bool {
+    records.iter().any(|step| step.name == name && step.is_open() && step.lease == lease.token)
+}
+
 fn check_parent(records: &[StepRecord], lease: &Lease, parent: Option<&str>) -> Result<(), StepError> {
-    let Some(parent) = parent else { return Ok(()) };
-    let is_running = records.iter().any(|step| step.name == parent && step.is_open() && step.lease == lease.token);
-    if is_running { Ok(()) } else { Err(StepError::ParentNotOpen) }
+    if parent.is_none_or(|parent| is_running(records, lease, parent)) { Ok(()) } else { Err(StepError::ParentNotOpen) }
 }

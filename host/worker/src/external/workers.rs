@@ -14,9 +14,10 @@ use jobq_queue::{
 use jobq_sandbox::GuestOutcome;
 use tokio::sync::watch;
 
-use super::attempts::end;
+use super::attempts::{end, note_error};
 use super::claims::{ExternalClaims, ExternalJob, Wanted};
 use crate::attempt::outbox::inherit_trace;
+use crate::attempt::room;
 use crate::machine::steps::replay;
 use crate::state::PoolState;
 use crate::{JobTypeOptions, WorkerOptions};
@@ -77,7 +78,7 @@ pub enum Reported {
     Recorded,
     /// Nothing was recorded: the lease is over.
     LeaseEnded(LeaseEndReason),
-    /// The handler has left its history, so the attempt has failed with this error instead of completing.
+    /// The handler has left its history, so the attempt has ended with this error instead of completing.
     Refused(String),
     /// Nothing was recorded, because the result is larger than the type allows. The attempt continues.
     TooLarge {
@@ -113,7 +114,11 @@ impl ExternalWorkers {
     ///
     /// Returns any error from the store.
     pub async fn claim(&self, wanted: &Wanted, changes: watch::Receiver<u64>) -> Result<Vec<ExternalJob>, StoreError> {
-        self.pool.demand.asked(&wanted.worker, &wanted.types, self.pool.store.now());
+        // A new worker may bring new code.
+        let new_types = self.pool.demand.asked(&wanted.worker, &wanted.types, self.pool.store.now());
+        if !new_types.is_empty() {
+            self.pool.store.wake_stuck(new_types).await?;
+        }
         let claimed = self.claims.wait(wanted, changes).await;
         self.pool.demand.asked(&wanted.worker, &wanted.types, self.pool.store.now());
         claimed
@@ -214,14 +219,38 @@ impl ExternalWorkers {
             Report::Fatal(error) => GuestOutcome::Fatal(cut(error, limit)),
             Report::Snoozed(delay) => GuestOutcome::Snoozed(delay),
         };
-        let written = end(&self.pool, context, lease, &job, outcome, &follow_ups)
-            .await
-            .inspect_err(|error| self.pool.health.give_up_if_fatal(error))?;
+        let write = async {
+            room::require(&self.pool, &follow_ups).await?;
+            end(&self.pool, context, lease, &job, outcome, &follow_ups).await
+        };
+        let written = write.await.inspect_err(|error| {
+            note_error(&self.pool, lease, &job, error);
+            self.pool.health.give_up_if_fatal(error);
+        })?;
         if written == AttemptWrite::Done {
             return Ok(Reported::Recorded);
         }
         // The attempt has ended since its lease was looked up, perhaps through another copy of this report.
         Ok(reply_for(&report, &self.state(lease).await?))
+    }
+
+    /// Replaces the [aliases](jobq_queue::Executor::aliases) among the parents of an attempt's `follow_ups`.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error from the store.
+    pub async fn resolve_aliases(&self, lease: &Lease, follow_ups: &mut [NewJob]) -> Result<(), StoreError> {
+        let has_parents = follow_ups.iter().any(|job| !job.after.is_empty());
+        if !has_parents || !matches!(self.state(lease).await?, LeaseState::Held(job) if job.has_steps) {
+            return Ok(());
+        }
+        let aliases = self.pool.store.aliases(lease.job).await?;
+        for dependency in follow_ups.iter_mut().flat_map(|job| &mut job.after) {
+            if let Some(holder) = aliases.get(&dependency.parent) {
+                dependency.parent.clone_from(holder);
+            }
+        }
+        Ok(())
     }
 
     /// Returns whether a lease is still held or, if not, how its attempt ended.

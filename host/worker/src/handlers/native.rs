@@ -11,7 +11,9 @@ use std::time::Instant;
 
 use async_trait::async_trait;
 use jobq_queue::{Digest, PluginReport, PluginSource, PluginState, Timestamp};
-use jobq_sandbox::{AttemptHandle, AttemptReport, Call, Grants, GuestOutcome, Limits, Owner, Services, StepGate};
+use jobq_sandbox::{
+    AttemptHandle, AttemptReport, Call, Grants, GuestOutcome, Limits, Owner, Services, Spent, StepGate,
+};
 use tokio::sync::{mpsc, watch};
 
 use super::job_error::JobError;
@@ -101,7 +103,10 @@ impl Handler for Native {
         let started = Instant::now();
         let deadline = started + limits.timeout;
         let (end, mut ended_early) = mpsc::channel(1);
-        let steps = Arc::new(NativeSteps::new(StepGate::new(services.steps, grants.secrets.clone()), end));
+        let timeout = limits.timeout;
+        let clock = handle.clone();
+        let spent = move || Spent::of_time(timeout.saturating_sub(clock.remaining(deadline)), timeout);
+        let steps = Arc::new(NativeSteps::new(StepGate::new(services.steps, grants.secrets.clone()), end, spent));
         let follow_ups = services.follow_ups;
         let job = NativeJob { call, handle: handle.clone(), follow_ups, steps: steps.clone(), deadline };
         let handling = (self.function)(job);

@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use jobq_sandbox::{
-    Begin, FirstWait, GuestOutcome, Owner, Refusal, StepFailure, StepGate, StepRetry, StepState, Wait, WaitFor,
-    WaitMode, Waited,
+    Begin, FirstWait, GuestOutcome, Owner, Refusal, Spent, Standing, StepFailure, StepGate, StepRetry, StepState, Wait,
+    WaitFor, WaitMode, Waited,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -28,11 +28,17 @@ pub(super) struct NativeSteps {
     in_progress: parking_lot::Mutex<Vec<String>>,
     /// Ends the attempt, whatever the handler does.
     end: mpsc::Sender<GuestOutcome>,
+    /// Returns how much of its time the attempt has used.
+    spent: Box<dyn Fn() -> Spent + Send + Sync>,
 }
 
 impl NativeSteps {
-    pub(super) fn new(gate: StepGate, end: mpsc::Sender<GuestOutcome>) -> Self {
-        Self { gate: Mutex::new(gate), in_progress: parking_lot::Mutex::default(), end }
+    pub(super) fn new(
+        gate: StepGate,
+        end: mpsc::Sender<GuestOutcome>,
+        spent: impl Fn() -> Spent + Send + Sync + 'static,
+    ) -> Self {
+        Self { gate: Mutex::new(gate), in_progress: parking_lot::Mutex::default(), end, spent: Box::new(spent) }
     }
 
     /// Returns the outcome of an attempt whose handler has returned `result`.
@@ -64,12 +70,18 @@ impl NativeSteps {
     ) -> Result<T, JobError> {
         let parent = current_step();
         self.enter(name, parent.as_deref()).await;
+        let mut has_run = false;
+        let work = async {
+            has_run = true;
+            work.await
+        };
         let outcome = self.settle(Begin { name, parent: parent.as_deref(), is_once }, work).await;
         self.leave();
 
         let json = outcome.map_err(|failure| JobError::Fatal(format!("step `{name}` failed: {failure}")))?;
         // The attempt that ran the step parses the value too, so that it gets the same one as a replay.
-        Ok(self.or_end(serde_json::from_slice(&json).map_err(|error| unfit(name, &error))).await)
+        let refusal = if has_run { Refusal::Fatal } else { Refusal::Diverged };
+        Ok(self.or_end(serde_json::from_slice(&json).map_err(|error| refusal(unfit(name, &error)))).await)
     }
 
     /// Returns the value or the final failure of a step, after running `work` if a try is due.
@@ -79,7 +91,8 @@ impl NativeSteps {
         work: impl Future<Output = Result<T, JobError>>,
     ) -> Result<Vec<u8>, StepFailure> {
         let name = step.name;
-        let begun = self.gate.lock().await.begin(step).await;
+        let standing = Standing { spent: (self.spent)(), is_warm: false };
+        let begun = self.gate.lock().await.begin(step, standing).await;
         match self.or_end(begun).await {
             StepState::Finished(json) => return Ok(json),
             StepState::Failed(failure) => return Err(failure),
@@ -88,7 +101,7 @@ impl NativeSteps {
         }
 
         let json = match OWNER.scope(Owner::Step(name.to_owned()), work).await {
-            Ok(value) => serde_json::to_vec(&value).map_err(|error| unfit(name, &error)),
+            Ok(value) => serde_json::to_vec(&value).map_err(|error| Refusal::Fatal(unfit(name, &error))),
             Err(error) => Ok(self.fail(step, error).await?),
         };
         let json = self.or_end(json).await;
@@ -175,6 +188,6 @@ fn current_step() -> Option<String> {
     }
 }
 
-fn unfit(name: &str, error: &serde_json::Error) -> Refusal {
-    Refusal::fatal(format!("the value of step `{name}`: {error}"))
+fn unfit(name: &str, error: &serde_json::Error) -> String {
+    format!("the value of step `{name}`: {error}")
 }

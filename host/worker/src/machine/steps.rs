@@ -13,6 +13,8 @@ pub(crate) struct StepCache {
     next: u32,
     /// The combined size of all values, in bytes.
     total: usize,
+    /// Whether a step or a wait has ended in this attempt.
+    has_progressed: bool,
 }
 
 #[derive(Debug, Default)]
@@ -116,7 +118,7 @@ impl StepCache {
         })
     }
 
-    /// Records that the store has written a wait.
+    /// Records that the store has written a wait or a marker.
     pub(crate) fn waiting(&mut self, name: &str, position: u32) {
         self.find_or_add(name, position);
     }
@@ -139,6 +141,16 @@ impl StepCache {
     /// Records that the store has written a value of `len` bytes.
     pub(crate) fn finished(&mut self, len: usize) {
         self.total += len;
+        self.has_progressed = true;
+    }
+
+    /// Records that the store has deleted these markers.
+    pub(crate) fn dropped(&mut self, markers: &[String]) {
+        self.steps.retain(|name, _| !markers.contains(name));
+    }
+
+    pub(crate) const fn has_progressed(&self) -> bool {
+        self.has_progressed
     }
 
     /// Returns how many tries of the step `name` have failed.
@@ -148,6 +160,7 @@ impl StepCache {
 
     /// Records that the store has written the end of a try without a value.
     pub(crate) fn failed(&mut self, name: &str, next: NextTry) {
+        self.has_progressed |= next == NextTry::Never;
         let Some(step) = self.steps.get_mut(name) else { return };
         if matches!(next, NextTry::Snooze(_)) {
             step.begun -= 1;
@@ -167,6 +180,7 @@ pub(crate) fn recorded(step: &StepRecord, running: Option<i64>) -> RecordedStep 
         name: step.name.clone(),
         parent: step.parent.clone(),
         is_wait: step.is_wait(),
+        is_patch: step.is_patch(),
         is_settled: step.is_settled(),
         turn: step.turn,
         was_interrupted: step.interrupted(running) > 0,

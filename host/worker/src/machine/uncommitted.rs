@@ -135,6 +135,11 @@ impl Uncommitted {
         }
     }
 
+    /// Returns whether any job was enqueued outside every step.
+    pub fn has_any_outside_steps(&self) -> bool {
+        self.jobs.iter().any(|entry| !entry.commits.include_step())
+    }
+
     /// Returns the jobs to commit with `step`, in the order in which they were enqueued.
     ///
     /// # Errors

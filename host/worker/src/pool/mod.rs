@@ -50,7 +50,6 @@ pub struct Setup {
 pub struct Pool {
     state: Arc<PoolState>,
     options: watch::Sender<Arc<WorkerOptions>>,
-    stopping: CancellationToken,
     dispatcher: TaskTracker,
     background: TaskTracker,
     background_stop: CancellationToken,
@@ -74,7 +73,6 @@ impl Pool {
         let (dispatcher, inbox) = mpsc::unbounded_channel();
         let state = Arc::new(PoolState::new(store, handlers, options.job_types.clone(), dispatcher, tracer));
         let (options, current) = watch::channel(Arc::new(options));
-        let stopping = CancellationToken::new();
         let background_stop = CancellationToken::new();
         let background = TaskTracker::new();
         let started_at = state.store.now();
@@ -98,11 +96,11 @@ impl Pool {
         spawn(Box::pin(watch_for_changes(state.clone(), current.clone())));
         spawn(Box::pin(shared_settings::run(state.clone())));
 
-        let dispatch = Dispatcher::new(state.clone(), current).run(inbox, stopping.clone());
+        let dispatch = Dispatcher::new(state.clone(), current).run(inbox, state.lifecycle.stopping.clone());
         let dispatcher = TaskTracker::new();
         dispatcher.spawn(fail_on_panic(state.clone(), dispatch));
         dispatcher.close();
-        Self { state, options, stopping, dispatcher, background, background_stop }
+        Self { state, options, dispatcher, background, background_stop }
     }
 
     /// Returns this daemon's name in the `worker` column.
@@ -195,8 +193,8 @@ impl Pool {
         }
     }
 
-    /// Stops claiming, unclaims jobs that have not started, and waits for running attempts. Those that have not ended
-    /// after `shutdown_grace`, or when `force` is cancelled, are stopped and their jobs requeued.
+    /// Stops claiming, unclaims jobs that have not started, and waits for running attempts, whose workflows begin no
+    /// more steps. Attempts that have not ended after `shutdown_grace`, or when `force` is cancelled, are stopped and their jobs requeued.
     ///
     /// Returns within the grace period plus one second, whatever the guests do.
     pub async fn stop(self, force: CancellationToken) {
@@ -209,7 +207,7 @@ impl Pool {
     pub fn finish_attempts(&self, force: CancellationToken) -> impl Future<Output = Instant> + Send + use<> {
         let grace = self.options.borrow().shutdown_grace;
         let now = Instant::now();
-        self.stopping.cancel();
+        self.state.lifecycle.stopping.cancel();
         let ended = end_attempts(self.state.clone(), self.dispatcher.clone(), Shutdown::begin(grace, now), force);
         async move {
             ended.await;

@@ -20,12 +20,26 @@ pub(crate) struct Attempts {
     in_flight: Arc<InFlight>,
     cpu_runtime: CpuRuntime,
     recorded: AtomicU64,
-    /// How many outcomes are waiting for disk space. No job is claimed meanwhile, because its outcome would wait too,
+    /// How many outcomes of attempts and steps are waiting for disk space. No job is claimed meanwhile, because its outcome would wait too,
     /// and be lost if the daemon stopped.
     pub(crate) waiting_for_room: watch::Sender<usize>,
 }
 
+/// Counts as one outcome that is waiting for disk space, until it is dropped.
+pub(crate) struct WaitingForRoom<'a>(&'a watch::Sender<usize>);
+
+impl Drop for WaitingForRoom<'_> {
+    fn drop(&mut self) {
+        self.0.send_modify(|count| *count -= 1);
+    }
+}
+
 impl Attempts {
+    pub(crate) fn wait_for_room(&self) -> WaitingForRoom<'_> {
+        self.waiting_for_room.send_modify(|count| *count += 1);
+        WaitingForRoom(&self.waiting_for_room)
+    }
+
     /// Spawns a task that a shutdown waits for: an attempt, or a write that unclaims jobs or ends an attempt.
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.tasks.spawn(task);

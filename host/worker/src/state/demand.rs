@@ -33,8 +33,8 @@ struct Poller {
 
 impl Demand {
     /// Records that `worker` wanted jobs of these types at `now`, either because it has just asked for them or because
-    /// it was still waiting for them.
-    pub(crate) fn asked(&self, worker: &str, types: &[JobType], now: Timestamp) {
+    /// it was still waiting for them. Returns the types that it hasn't recently asked for.
+    pub(crate) fn asked(&self, worker: &str, types: &[JobType], now: Timestamp) -> Vec<JobType> {
         let Polls { by_type, by_worker } = &mut *self.0.lock();
         for job_type in types {
             by_type.insert(job_type.clone(), now.floor(PRECISION));
@@ -44,7 +44,7 @@ impl Demand {
         if now.since(poller.seen_at) >= ExternalWorker::SILENT {
             poller.types.clear();
         }
-        poller.types.extend(types.iter().cloned());
+        let new = types.iter().filter(|job_type| poller.types.insert((*job_type).clone())).cloned().collect();
         poller.seen_at = now;
 
         if by_worker.len() > MAX_WORKERS
@@ -53,6 +53,7 @@ impl Demand {
         {
             by_worker.remove(&oldest);
         }
+        new
     }
 
     /// Returns when a worker last asked for jobs of this type, rounded down to [`PRECISION`].

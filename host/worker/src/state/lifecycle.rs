@@ -1,4 +1,4 @@
-//! The phases that a pool goes through: start-up, an operator's pause, and a drain.
+//! The phases that a pool goes through: start-up, an operator's pause, a drain, and the shutdown.
 
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -12,6 +12,8 @@ pub(crate) struct Lifecycle {
     schedules_ready: CancellationToken,
     drain_requested: CancellationToken,
     drained: CancellationToken,
+    /// Cancelled when the pool begins to shut down.
+    pub(crate) stopping: CancellationToken,
     is_paused: watch::Sender<bool>,
 }
 

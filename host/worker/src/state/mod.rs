@@ -6,6 +6,7 @@ mod demand;
 mod follow_ups;
 mod health;
 mod lifecycle;
+mod refused_for_room;
 pub(crate) mod reloads;
 pub(crate) mod shared_settings;
 pub(crate) mod wakeups;
@@ -23,6 +24,7 @@ use self::demand::Demand;
 use self::follow_ups::FollowUpGate;
 use self::health::PoolHealth;
 use self::lifecycle::Lifecycle;
+use self::refused_for_room::RefusedForRoom;
 use self::reloads::Reloads;
 use self::shared_settings::SharedSettings;
 use self::wakeups::{DispatcherMessage, Wakeups};
@@ -45,6 +47,7 @@ pub(crate) struct PoolState {
     leases: Mutex<Leases<Arc<AttemptHandle>>>,
     pub(crate) attempts: Attempts,
     pub(crate) follow_ups: FollowUpGate,
+    pub(crate) refused_for_room: RefusedForRoom,
     pub(crate) deployed: DeployedTypes,
     pub(crate) backlogs: Backlogs,
     pub(crate) demand: Demand,
@@ -73,6 +76,7 @@ impl PoolState {
             leases: Mutex::default(),
             attempts: Attempts::default(),
             follow_ups: FollowUpGate::default(),
+            refused_for_room: RefusedForRoom::default(),
             deployed: DeployedTypes::new(),
             backlogs: Backlogs::default(),
             demand: Demand::default(),

@@ -177,6 +177,9 @@ impl JobEvents {
                     tracing::debug!(job = %id(), "type" = %job_type, attempt, trace_id, %due_at, "job snoozed");
                 }
             }
+            AttemptEnd::Continue(reason) => {
+                tracing::debug!(job = %id(), "type" = %job_type, attempt, trace_id, %reason, "job continues in a new attempt");
+            }
             AttemptEnd::Requeue => {
                 tracing::info!(job = %id(), "type" = %job_type, attempt, trace_id, "running job stopped and requeued");
             }

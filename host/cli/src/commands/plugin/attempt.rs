@@ -1,7 +1,7 @@
 //! Runs one attempt without a queue, with the same sandbox, limits and grants as in the daemon.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use anyhow::Context as _;
 use bytesize::ByteSize;
@@ -112,7 +112,7 @@ impl Setup<'_> {
         self.job_types.resolve(self.job_type.as_str()).options
     }
 
-    /// Runs one attempt; Ctrl-C stops it. `on_line` is called for each line while the guest runs.
+    /// Runs one attempt, and those that continue it; Ctrl-C stops them. `on_line` is called for each line while the guest runs.
     ///
     /// # Errors
     /// Fails if the host lacks the resources to run the guest.
@@ -125,6 +125,7 @@ impl Setup<'_> {
             payload: job.payload.clone(),
             attempt: number,
             max_attempts,
+            has_started: number > 1,
             enqueued_at: job.enqueued_at,
             scheduled_at: job.scheduled_at,
             trace_parent: None,
@@ -146,10 +147,7 @@ impl Setup<'_> {
             self.max_attempts,
         );
         let collector = Arc::new(collector);
-        let plugin = self.version.plugin();
-        let grants = &self.grants;
-        let services = Services { follow_ups: collector.clone(), steps: collector.clone() };
-        let run = self.sandbox.run(plugin, call, &self.limits, grants, Arc::clone(&handle), services);
+        let run = self.run_and_continue(call, &handle, &collector);
 
         let mut ctrl_c = signal(SignalKind::interrupt()).context("cannot listen for signals")?;
         let mut polls = tokio::time::interval(POLL_INTERVAL);
@@ -185,6 +183,26 @@ impl Setup<'_> {
             Some(crash) => self.lost(attempt, crash.message()),
             None => Attempt { suspended_by: collector.suspended_by(), ..attempt },
         })
+    }
+
+    /// Runs the handler until it ends in any other way than by continuing. Returns the report of the last run.
+    async fn run_and_continue(
+        &self,
+        mut call: Call,
+        handle: &Arc<AttemptHandle>,
+        collector: &Arc<Collector>,
+    ) -> AttemptReport {
+        let plugin = self.version.plugin();
+        loop {
+            let services = Services { follow_ups: collector.clone(), steps: collector.clone() };
+            let report =
+                self.sandbox.run(plugin, call.clone(), &self.limits, &self.grants, handle.clone(), services).await;
+            let GuestOutcome::Continued(reason) = report.outcome else { return report };
+            let message = reason.note();
+            handle.push(Line { time: SystemTime::now(), source: Source::Log, level: Some("info"), message });
+            collector.continue_job();
+            call.has_started = true;
+        }
     }
 
     /// Marks an attempt as lost, as if its process had been killed.
@@ -259,7 +277,7 @@ fn describe_wait(wait: &Wait, delay: Duration) -> String {
 /// Builds the retry policy's input for an attempt. The list of earlier outcomes is empty, because there is no queue
 /// that could have recorded them.
 const fn tries(attempt: u32, max_attempts: u32, warm: bool) -> Tries<'static> {
-    Tries { attempt, max_attempts: Some(max_attempts), earlier: &[], warm }
+    Tries { attempt, forgiven: 0, max_attempts: Some(max_attempts), earlier: &[], warm }
 }
 
 fn as_word<S: serde::Serializer>(outcome: &Outcome, serializer: S) -> Result<S::Ok, S::Error> {
@@ -318,7 +336,7 @@ impl Attempt {
         let delay = |delay: Duration| jobq_duration::format(delay);
         let so_far = format!("attempt {} of {}", self.attempt, self.max_attempts);
         match &self.end {
-            AttemptEnd::Complete(_) | AttemptEnd::Requeue => None,
+            AttemptEnd::Complete(_) | AttemptEnd::Continue(_) | AttemptEnd::Requeue => None,
             AttemptEnd::Snooze(after) => Some(match &self.suspended_by {
                 Some(wait) => describe_wait(wait, *after),
                 None => format!("the daemon would run it again in {}", delay(snooze_delay(*after))),

@@ -78,6 +78,12 @@ impl Collector {
         }
     }
 
+    /// Prepares for an attempt that continues the job. Only the jobs that steps have committed remain.
+    pub(super) fn continue_job(&self) {
+        *self.totals.lock() = Totals::default();
+        *self.uncommitted.lock() = Uncommitted::default();
+    }
+
     /// Returns the wait that suspended the job, if there was one.
     pub(super) fn suspended_by(&self) -> Option<Wait> {
         self.suspended_by.lock().clone()
@@ -166,6 +172,10 @@ impl FollowUps for Collector {
         }
         Ok(id.to_string())
     }
+
+    fn spent(&self) -> f64 {
+        self.totals.lock().share_of(self.caller.rights())
+    }
 }
 
 #[async_trait]
@@ -206,8 +216,8 @@ impl Steps for Collector {
     ) -> Result<bool, StepError> {
         self.crash_at(Crash::AfterEffect(name.to_owned())).await;
 
-        let failed =
-            FailedTry { retry, earlier_failures: self.job.steps.failures(name), limit: tries.or(self.max_attempts) };
+        let earlier_failures = self.job.steps.failures(name);
+        let failed = FailedTry { retry, earlier_failures, tries, max_attempts: self.max_attempts };
         let retry = match failed.next(self.job_types.resolve(self.parent.as_str()).options, 0.5) {
             NextTry::After(delay) => StepRetry::After(delay),
             NextTry::Snooze(delay) => StepRetry::Snooze(delay),
@@ -244,6 +254,22 @@ impl Steps for Collector {
             *self.suspended_by.lock() = needs_flag.or(waits.first()).cloned();
         }
         Ok(Waited::Suspend(snooze(waits, sleep, mode)))
+    }
+
+    fn has_follow_ups_outside_steps(&self) -> bool {
+        self.uncommitted.lock().has_any_outside_steps()
+    }
+
+    async fn store_patch(&self, marker: &str, parent: Option<&str>) -> Result<(), StepError> {
+        self.job.steps.store_patch(marker, parent).await?;
+        self.save()?;
+        self.crash_at(Crash::AfterFinish(marker.to_owned())).await;
+        Ok(())
+    }
+
+    async fn drop_patches(&self, markers: Vec<String>) -> Result<(), StepError> {
+        self.job.steps.drop_patches(markers).await?;
+        self.save()
     }
 
     fn skips_sleeps(&self) -> bool {

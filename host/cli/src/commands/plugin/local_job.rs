@@ -98,6 +98,7 @@ impl StoredJob {
 /// Copies a job's steps as a manual retry would leave them, so that a fix for a failed step can be tried out.
 fn memory_steps(stored: Vec<StoredStep>) -> Vec<MemoryStep> {
     let records: Vec<StepRecord> = stored.iter().map(|step| step.record.clone()).collect();
+    let reopened = rerun::reopened(&records);
     let mut steps = Vec::new();
     for (record, stored) in records.iter().zip(stored) {
         let mut step = MemoryStep {
@@ -111,7 +112,7 @@ fn memory_steps(stored: Vec<StoredStep>) -> Vec<MemoryStep> {
         };
         match step_outcome(stored) {
             Some(StepState::Finished(value)) => step.value = Some(value),
-            Some(StepState::Failed(_)) if rerun::is_reopened(&records, record) => step.reopen(),
+            Some(StepState::Failed(_)) if reopened.contains(record.name.as_str()) => step.reopen(),
             Some(StepState::Failed(failure)) => step.failure = Some(failure),
             _ => {}
         }

@@ -41,6 +41,8 @@ pub struct TypeObject {
     pub starts_left: Option<usize>,
     /// The number of jobs that are waiting for a retry.
     pub failed: u64,
+    /// How many of the failed jobs have a history that doesn't fit the code that last ran them.
+    pub stuck: u64,
     /// The number of jobs that have failed permanently.
     pub dead: u64,
     /// When the oldest due job became due; `null` if no job is due.
@@ -113,6 +115,7 @@ impl TypeObject {
             rate: limit.rate.map(|rate| rate.to_string()),
             starts_left: state.and_then(|state| state.starts_left),
             failed: count(Status::Failed),
+            stuck: overview.stuck,
             dead: count(Status::Dead),
             oldest_due: overview.oldest_due.map(Instant),
             digest: newest.map(|version| version.digest.to_string()),

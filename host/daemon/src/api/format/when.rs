@@ -27,7 +27,7 @@ pub fn both(at: Timestamp, now: Timestamp) -> String {
 pub fn of_job(job: &Job, now: Timestamp) -> String {
     match job.waiting(now) {
         Some(Waiting::Blocked | Waiting::Suspended) => "-".to_owned(),
-        Some(Waiting::Scheduled) => relative(job.scheduled_at, now),
+        Some(Waiting::Scheduled | Waiting::Stuck) => relative(job.scheduled_at, now),
         Some(Waiting::Due) if now.since(job.scheduled_at) < Duration::from_secs(1) => "due".to_owned(),
         Some(Waiting::Due) => format!("due {}", relative(job.scheduled_at, now)),
         None if job.status == Status::Running => format!("for {}", coarse(now.since(job.started_at.unwrap_or(now)))),

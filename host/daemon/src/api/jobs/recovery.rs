@@ -1,6 +1,6 @@
 //! Explains what a manual retry does with a job's steps.
 
-use jobq_queue::policy::rerun::{is_reopened, starting_point};
+use jobq_queue::policy::rerun::{reopened, starting_point};
 use jobq_queue::{SignalRecord, StepRecord};
 
 use super::waits::has_timed_out;
@@ -11,8 +11,14 @@ pub fn kept_failure(id: &str, steps: &[StepRecord]) -> Option<String> {
     let step = steps.iter().rfind(|step| step.has_failed() && step.is_caught)?;
     let name = cell(&step.name, 128);
     let command = retry_from(id, steps, step);
+    let later = match steps.last().filter(|last| last.position > step.position) {
+        Some(last) => format!("a later step or wait, such as `{}`,", cell(&last.name, 128)),
+        None => "a later step or wait".to_owned(),
+    };
     Some(format!(
-        "`{name}` stays failed, because a later step or wait may have acted on that; {command} tries that step again"
+        "`{name}` stays failed, because {later} may have acted on that. {command} tries it again and repeats the \
+         later steps, but undoes none of them. If the steps are independent, make them child jobs, which you can retry \
+         one by one"
     ))
 }
 
@@ -25,7 +31,8 @@ pub(super) fn recovery(id: &str, steps: &[StepRecord], signals: &[SignalRecord])
         let jobs = if step.failures == 1 { "1 job".to_owned() } else { format!("{} jobs", step.failures) };
         format!("its wait `{name}` found {jobs} dead or cancelled; retry any that `jobq show {id}` still lists")
     };
-    if let Some(step) = waits().rfind(|step| !is_reopened(steps, step)) {
+    let reopened = reopened(steps);
+    if let Some(step) = waits().rfind(|step| !reopened.contains(step.name.as_str())) {
         return format!("{}, and then {} repeats that wait and the later steps", repair(step), from(step));
     }
     if let Some(step) = waits().next() {

@@ -111,7 +111,7 @@ impl Facts {
         served.filter(|name| !name.ends_with('*')).chain(self.deployed.iter().map(String::as_str))
     }
 
-    fn of_jobs(&self) -> [MetricFamily; 3] {
+    fn of_jobs(&self) -> [MetricFamily; 4] {
         // Known types without jobs are reported as 0, so that Prometheus sees their first dead job as an increase.
         let with_jobs: BTreeSet<&str> = self.overview.types.iter().map(|found| found.job_type.as_str()).collect();
         let active = self.activities.periods.iter().map(|period| period.job_type.as_str());
@@ -122,6 +122,7 @@ impl Facts {
 
         let mut jobs = Vec::new();
         let mut ages = Vec::new();
+        let mut stuck = Vec::new();
         for (job_type, found) in &types {
             for status in [Status::Pending, Status::Running, Status::Failed, Status::Dead] {
                 let count = found.counts.get(&status).copied().unwrap_or_default();
@@ -129,6 +130,7 @@ impl Facts {
             }
             let age = found.oldest_due.map_or(Duration::ZERO, |due| self.activities.now.since(due));
             ages.push(gauge(&[("type", job_type)], age.as_secs_f64()));
+            stuck.push(gauge(&[("type", job_type)], found.stuck as f64));
         }
         let ended = [Status::Completed, Status::Cancelled].map(|status| {
             let count = self.overview.counts.get(&status).copied().unwrap_or_default();
@@ -147,6 +149,12 @@ impl Facts {
                 "jobq_oldest_due_age_seconds",
                 "Time that the oldest due job has been waiting.",
                 ages,
+            ),
+            family(
+                MetricType::GAUGE,
+                "jobq_stuck_jobs",
+                "Number of failed jobs whose history doesn't fit the code that last ran them.",
+                stuck,
             ),
         ]
     }
@@ -393,6 +401,7 @@ fn bounded(types: impl Iterator<Item = TypeOverview>, activities: &Activities) -
         for (status, count) in &found.counts {
             *sum.counts.entry(*status).or_default() += count;
         }
+        sum.stuck += found.stuck;
         if let Some(due) = found.oldest_due
             && sum.oldest_due.is_none_or(|oldest| due < oldest)
         {

@@ -479,7 +479,8 @@ pub(super) async fn follow_ups(
     client.check(Role::Enqueue)?;
     let caller = Caller::Worker(client.token());
     let batch = Batch { body: array.to_owned().into(), format: Format::Array, caller: caller.clone() };
-    let jobs = batch.parse(OnUnknown::Refuse("add it to jobq.toml"), client, app).await?;
+    let mut jobs = batch.parse(OnUnknown::Refuse("add it to jobq.toml"), client, app).await?;
+    app.external.resolve_aliases(lease, &mut jobs).await?;
 
     let problem = match admit(app, &caller, jobs).await {
         Ok(admitted) => return Ok(admitted),

@@ -8,7 +8,7 @@ use axum::extract::State;
 use axum::response::NoContent;
 use jobq_config::Settings;
 use jobq_sandbox::{Begin, StepFailure, StepLimits, StepRetry, StepState};
-use jobq_worker::StepRequestError;
+use jobq_worker::{LeaseEndReason, StepRequestError, WorkerState};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -40,6 +40,9 @@ pub(crate) struct BeginBody {
     /// The names of all steps and waits that the handler has reached in this attempt.
     #[serde(default)]
     reached: Vec<String>,
+    /// Whether the worker was stopping when a step or wait last ended. If so, no step begins. Defaults to `false`.
+    #[serde(default)]
+    stopping: bool,
 }
 
 /// The state of a step that the handler has reached.
@@ -104,11 +107,12 @@ pub(crate) async fn begin(
     State(app): State<Arc<App>>,
     client: Client,
     author: Author,
-    JsonBody(BeginBody { lease, name, parent, once, reached }): JsonBody<BeginBody>,
+    JsonBody(BeginBody { lease, name, parent, once, reached, stopping }): JsonBody<BeginBody>,
 ) -> Result<Json<Begun>, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let step = Begin { name: &name, parent: parent.as_deref(), is_once: once };
-    Ok(Json(app.external.begin_step(&author.to_change(), &lease, step, &reached).await?.into()))
+    let worker = WorkerState { reached: &reached, is_stopping: stopping, follows_enqueue: false };
+    Ok(Json(app.external.begin_step(&author.to_change(), &lease, step, worker).await?.into()))
 }
 
 /// The result of a finished step.
@@ -292,6 +296,7 @@ impl From<StepRequestError> for Problem {
     fn from(error: StepRequestError) -> Self {
         match error {
             StepRequestError::LeaseEnded(reason) => lease_lost(reason),
+            StepRequestError::Continued => lease_lost(LeaseEndReason::Lost),
             StepRequestError::Refused(error) => step_refused(error),
             StepRequestError::Store(error) => error.into(),
         }

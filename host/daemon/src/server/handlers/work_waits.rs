@@ -7,6 +7,7 @@ use axum::Json;
 use axum::extract::State;
 use jobq_queue::Status;
 use jobq_sandbox::{AwaitedJob, FinalStatus, FirstWait, Wait, WaitFor, WaitMode, WaitOutcome, Waited};
+use jobq_worker::WorkerState;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -57,6 +58,13 @@ pub(crate) struct WorkWaits {
     /// The names of all steps and waits that the handler has reached in this attempt.
     #[serde(default)]
     reached: Vec<String>,
+    /// The same value as for `/v1/work/step/begin`. Defaults to `false`.
+    #[serde(default)]
+    stopping: bool,
+    /// Whether one of the waits is for a signal, and began after the handler had enqueued a job outside every step. If
+    /// so, the job is dead instead of being suspended. Defaults to `false`.
+    #[serde(default)]
+    follows_enqueue: bool,
 }
 
 /// A sleep if it has `for_ms`, a wait for jobs if it has `ids`, a step's backoff if it has `backoff`, and otherwise a
@@ -99,7 +107,7 @@ impl TryFrom<WorkWait> for Wait {
 /// The first of several waits.
 #[derive(Debug, Default, Serialize, JsonSchema)]
 pub(crate) struct FirstWorkWait {
-    /// Whether the job was suspended, which ends the attempt as snoozed. If so, stop working on the job and don't
+    /// Whether the job was suspended, which ends the attempt as snoozed or continued. If so, stop working on the job and don't
     /// report a result.
     suspended: bool,
     /// The position in `waits` of the wait that was over first; `null` if none is over.
@@ -117,13 +125,14 @@ pub(crate) async fn first(
     State(app): State<Arc<App>>,
     client: Client,
     author: Author,
-    JsonBody(WorkWaits { lease, waits, poll, reached }): JsonBody<WorkWaits>,
+    JsonBody(WorkWaits { lease, waits, poll, reached, stopping, follows_enqueue }): JsonBody<WorkWaits>,
 ) -> Result<Json<FirstWorkWait>, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let waits: Vec<Wait> = waits.into_iter().map(Wait::try_from).collect::<Result<_, _>>()?;
     let mode = if poll { WaitMode::Poll } else { WaitMode::Suspend };
     let mut response = FirstWorkWait::default();
-    match app.external.wait(&author.to_change(), &lease, &waits, mode, &reached).await? {
+    let worker = WorkerState { reached: &reached, is_stopping: stopping, follows_enqueue };
+    match app.external.wait(&author.to_change(), &lease, &waits, mode, worker).await? {
         Waited::Done(FirstWait { index, outcome: WaitOutcome::Signal(value) }) => {
             response.index = Some(index);
             response.value = Some(value);

@@ -32,10 +32,11 @@ cross-site, or the `Host` isn't allowed. |
 | `key_conflict` | 409 | The `Idempotency-Key` was used with a different body. |
 | `too_large` | 413 | The body or a signal's value is too large, or there are too many jobs. |
 | `unsupported_media_type` | 415 | The `Content-Type` is wrong. |
-| `too_many_requests` | 429 | The jobs would exceed `server.max_pending`, or leave less than `disk_reserve` free. |
+| `too_many_requests` | 429 | The jobs would exceed `server.max_pending`, or the write would leave less than `disk_reserve` free. |
 | `internal` | 500 | An unexpected error occurred, usually in the database. |
 | `database_locked` | 503 | The `lock_timeout` expired. Nothing was enqueued, and the request won't be carried out later. |
-| `unavailable` | 503 | The database is unavailable or full, the daemon is stopping or paused and accepts no claims, or too many long polls or unread responses are open. |
+| `disk_full` | 503 | The database's disk has no room. A worker should repeat the request: each refusal restarts its attempt's timeout. |
+| `unavailable` | 503 | The database is unavailable, the daemon is stopping or paused and accepts no claims, or too many long polls or unread responses are open. |
 
 ## Request limits
 
@@ -124,6 +125,7 @@ pub(in crate::server) const WHY: &str = "\
 | `daemon_gone` | was running on a daemon that has disappeared |
 | `no_daemon`, `no_plugin`, `broken_plugin`, `refused_plugin`, `settings`, `compiling` | has no daemon that can run it |
 | `failing` | is only served by daemons whose claims or writes keep failing |
+| `stuck` | has a history that doesn't fit the code that last ran it |
 | `set_aside` | is skipped because the database rejects updates to it |
 | `external_worker` | is waiting for an external worker |
 | `suspect`, `isolation` | is suspected of crashing a daemon, or is waiting while a suspect runs alone |
@@ -145,8 +147,11 @@ unique key, no job gets its `id`, and a wait for that id is a wait for the holde
 
 pub(in crate::server) const BEGIN_STEP: &str = "\
 A request that does more than replay an outcome must list every recorded step and wait in `reached`, except those inside \
-other steps. If it doesn't, the handler has left its history, and the attempt fails. An invalid or repeated name, or an \
-exceeded limit, makes the job dead. In both cases the error is 409 `step_refused`, here as for the other step requests.";
+other steps. If it doesn't, the attempt ends and the job is stuck. An invalid or repeated name, or an \
+exceeded limit, makes the job dead. In both cases the error is 409 `step_refused`, here as for the other step requests.
+
+A step that is left to the next attempt is answered like one in its backoff. That happens once the attempt has used half \
+of its time, or if the worker is `stopping`. Waiting for that backoff ends the attempt as continued.";
 
 pub(in crate::server) const ABORT: &str = "\
 This is for a worker that finds out only after a suspension that its handler was waiting for something else too. Once \

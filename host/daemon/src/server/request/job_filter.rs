@@ -17,7 +17,8 @@ pub(crate) struct JobFilter {
     /// Only jobs in one of these states. As a query parameter, separate them with commas.
     pub(crate) status: Vec<String>,
     /// Only pending or failed jobs that are waiting for a worker (`due`), their scheduled time (`scheduled`), their
-    /// parents (`blocked`), or a signal, other jobs or a sleep in their handler (`suspended`).
+    /// parents (`blocked`), a signal, other jobs or a sleep in their handler (`suspended`), or code that fits their
+    /// history (`stuck`).
     waiting: Option<String>,
     /// Only jobs of this type.
     pub(crate) r#type: Option<String>,
@@ -124,7 +125,9 @@ fn status(word: &str) -> Result<Status, Problem> {
 
 fn waiting(word: &str) -> Result<Waiting, Problem> {
     let found = Waiting::ALL.into_iter().find(|waiting| waiting.as_str() == word);
-    found.ok_or_else(|| invalid(format!("`waiting` cannot be `{word}`: expected due, scheduled, blocked or suspended")))
+    found.ok_or_else(|| {
+        invalid(format!("`waiting` cannot be `{word}`: expected due, scheduled, blocked, suspended or stuck"))
+    })
 }
 
 fn invalid(error: impl ToString) -> Problem {

@@ -127,7 +127,8 @@ impl World<'_> {
             _ => End::TimedOut(String::new()),
         });
         process.take(Event::Ended { job_type: job.job_type.clone(), took: now - started }, now);
-        let tries = Tries { attempt: job.attempt, max_attempts: job.max_attempts, earlier: &[], warm: false };
+        let tries =
+            Tries { attempt: job.attempt, forgiven: 0, max_attempts: job.max_attempts, earlier: &[], warm: false };
         let verdict = decide(end, tries, &self.type_options, 0.5);
         self.call(daemon, Call::End(Box::new(job), verdict));
         Ok(())

@@ -139,6 +139,7 @@ impl World<'_> {
             }
             AttemptEnd::Fail(failure) => self.table.fail(receipt, failure.clone(), now),
             AttemptEnd::Snooze(delay) => self.table.snooze(receipt, *delay, now),
+            AttemptEnd::Continue(_) => self.table.continue_later(receipt, now),
             AttemptEnd::Requeue => self.table.requeue(receipt, now),
         }
     }

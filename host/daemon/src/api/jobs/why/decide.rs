@@ -6,9 +6,10 @@ use super::{fleet_checks, job_checks};
 use crate::api::format::when;
 
 /// The checks, in the order in which they are tried. Each check may assume that the earlier ones found nothing.
-const CHECKS: [fn(&Facts) -> Option<Reason>; 12] = [
+const CHECKS: [fn(&Facts) -> Option<Reason>; 13] = [
     job_checks::state,
     job_checks::set_aside,
+    job_checks::stuck,
     job_checks::wait,
     job_checks::parents,
     job_checks::due,

@@ -29,6 +29,9 @@ pub(super) fn state(facts: &Facts) -> Option<Reason> {
                 Some(CancelledBy::Parent) => {
                     format!(": retry that parent, or run this job without it: `jobq retry {id}`")
                 }
+                Some(CancelledBy::Cascade) => {
+                    format!(": retrying that job revives this one, and `jobq retry {id}` runs it alone")
+                }
                 Some(CancelledBy::Replacement | CancelledBy::Queue) => String::new(),
                 _ => format!(": {}", recovery(&id, steps, signals)),
             };
@@ -73,6 +76,18 @@ fn running(Facts { now, job, daemons, .. }: &Facts, id: &str, worker: &str) -> R
     };
     let message = format!("{worker}, which ran it, is gone: another daemon will take over the job {takeover}");
     Reason { until, ..Reason::new("daemon_gone", message) }
+}
+
+/// Returns a reason if the code that last tried to run the job doesn't fit its history.
+pub(super) fn stuck(Facts { now, job, .. }: &Facts) -> Option<Reason> {
+    let since = job.stuck_since?;
+    let time = when::coarse(now.since(since));
+    let id = cell(job.id.as_str(), 255);
+    let message = format!(
+        "it has been stuck for {time}, because its history doesn't fit the code that last ran it: `jobq show {id}` \
+         says where. A new version wakes it, and it is dead after seven days"
+    );
+    Some(Reason { until: Some(job.scheduled_at).filter(|due| due > now), ..Reason::new("stuck", message) })
 }
 
 /// Returns a reason if the job is set aside because the database rejects changes to its row.
