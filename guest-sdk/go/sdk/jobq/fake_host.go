@@ -3,6 +3,7 @@ package jobq
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"runtime"
 	"time"
 )
@@ -19,6 +20,8 @@ type fakeHost struct {
 	maxAttempts uint32
 	// reached holds the names that this attempt has reached.
 	reached map[string]bool
+	// reachedBeforeFollowUps holds those that it had reached when it first enqueued a job outside every step.
+	reachedBeforeFollowUps map[string]bool
 	// used holds the names that this attempt can't use again: its running steps, and the steps and waits that it has
 	// seen end.
 	used map[string]bool
@@ -109,6 +112,9 @@ func (host *fakeHost) EnqueueIn(step string, job FollowUp) (string, error) {
 	host.followUps++
 	host.enqueued++
 	id := fmt.Sprintf("follow-up %d", host.enqueued)
+	if step == "" && len(host.uncommitted[""]) == 0 {
+		host.reachedBeforeFollowUps = maps.Clone(host.reached)
+	}
 	host.uncommitted = with(host.uncommitted, step, append(host.uncommitted[step], fakeFollowUp{job, id}))
 	if host.stopped == nil {
 		host.commit("")

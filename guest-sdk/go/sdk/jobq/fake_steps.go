@@ -122,6 +122,11 @@ func (host *fakeHost) Abort(message string) {
 	host.stop(Fatal("%s", message))
 }
 
+func (host *fakeHost) Diverge(message string) {
+	defer host.lock()()
+	host.stop(Retry("%s", message))
+}
+
 func (host *fakeHost) containsSteps(name string) bool {
 	for _, step := range host.begun {
 		if step.parent == name {

@@ -173,6 +173,11 @@ func (host *fakeHost) firstOver(waits []Wait) (int, string) {
 
 // suspend ends the attempt with a snooze until the earliest deadline.
 func (host *fakeHost) suspend(waits []Wait) {
+	isNewSignal := func(wait Wait) bool { return wait.Kind == WaitSignal && !host.reachedBeforeFollowUps[wait.Name] }
+	if slices.ContainsFunc(waits, isNewSignal) && len(host.uncommitted[""]) > 0 {
+		host.stop(Fatal("a job that was enqueued outside every step isn't added until this job completes, so it can't lead to " +
+			"the signal; enqueue it inside a step"))
+	}
 	isForEvent := func(wait Wait) bool { return wait.Kind == WaitSignal || wait.Kind == WaitJobs }
 	if index := slices.IndexFunc(waits, isForEvent); index >= 0 {
 		host.WaitingFor = waits[index].Name

@@ -60,6 +60,8 @@ type Host interface {
 	IsPatched(id, parent string) bool
 	// Abort ends the attempt, and makes the job dead.
 	Abort(message string)
+	// Diverge ends the attempt as one that has left its history.
+	Diverge(message string)
 	// AwaitWaits returns the first wait that is over, and ends the attempt if none is.
 	AwaitWaits(waits []Wait) WaitOutcome
 	// PollWaits returns the first wait that is over, or else nil and the time after which to ask again.

@@ -86,7 +86,9 @@ type try struct {
 func step[T any](ctx *Context, name string, run func() (T, error), options stepOptions) (T, error) {
 	c := &call{kind: stepCall, phase: due, name: name, options: options}
 	state := ctx.submit(c).step
+	refuse := ctx.Diverge
 	for state.Kind == StepOpen {
+		refuse = ctx.Abort
 		state = ctx.scheduler.endTry(c, runTry(ctx, c, run)).step
 	}
 	var value T
@@ -95,7 +97,7 @@ func step[T any](ctx *Context, name string, run func() (T, error), options stepO
 	}
 	// The handler would take an error to mean that the step has failed.
 	if err := json.Unmarshal(state.Value, &value); err != nil {
-		ctx.Abort(fmt.Sprintf("the stored value of step `%s` isn't what this handler expects: %v; if an earlier version of "+
+		refuse(fmt.Sprintf("the stored value of step `%s` isn't what this handler expects: %v; if an earlier version of "+
 			"the handler stored it, `jobq retry ID --from %s` runs the step again", name, err, name))
 	}
 	return value, nil

@@ -114,9 +114,6 @@ func TestOnlyJobsThatHaveNotPassedAPatchTakeIt(t *testing.T) {
 func TestARefusalIsFatalAndCannotBeIgnored(t *testing.T) {
 	for part, mistake := range map[string]func(*Context){
 		"already used that name": func(ctx *Context) { _ = errors.Join(succeed(ctx, "stored"), succeed(ctx, "stored")) },
-		"isn't what this handler expects": func(ctx *Context) {
-			_, _ = Step(ctx, "stored", func() (int, error) { return 1, nil })
-		},
 		"failed to write the value of step `channel`": func(ctx *Context) {
 			_ = succeed(ctx, "stored")
 			_, _ = Step(ctx, "channel", func() (chan int, error) { return make(chan int), nil })
@@ -130,6 +127,16 @@ func TestARefusalIsFatalAndCannotBeIgnored(t *testing.T) {
 			mistake(ctx)
 			return nil
 		}), part)
+	}
+}
+
+func TestAStoredValueOfAnotherTypeEndsTheAttemptWithoutKillingTheJob(t *testing.T) {
+	err := run(&Fake{Steps: map[string]string{"stored": "true"}}, func(ctx *Context) error {
+		_, _ = Step(ctx, "stored", func() (int, error) { return 1, nil })
+		return nil
+	})
+	if err == nil || AnswerOf(err).Kind != KindRetry || !strings.Contains(err.Error(), "isn't what this handler expects") {
+		t.Fatal(err)
 	}
 }
 

@@ -43,13 +43,13 @@ pub(crate) fn run<T: FromJson + ToJson>(
     let parent = ctx.current_step();
     loop {
         match host.begin_step(name, parent.as_deref(), options.is_once) {
-            StepState::Finished(stored) => return Ok(parse(host, name, &stored)),
+            StepState::Finished(stored) => return Ok(parse(name, &stored).unwrap_or_else(|error| host.diverge(&error))),
             StepState::Failed(stored) => return Err(step_failed(name, stored)),
             StepState::Backoff => {}
             StepState::Open => match ctx.inside_step(name, &mut work) {
                 Ok(value) => {
                     let stored = finish(host, name, &value);
-                    return Ok(parse(host, name, &stored));
+                    return Ok(parse(name, &stored).unwrap_or_else(|error| host.abort(&error)));
                 }
                 Err(error) => {
                     if let Some(stored) = fail(host, name, options, error) {
@@ -93,19 +93,19 @@ fn step_failed(name: &str, Reason { message, status }: Reason) -> Error {
     Error::StepFailed(StepFailed { step: name.to_owned(), message, status })
 }
 
-/// Parses a stored value. A mismatch ends the attempt, because a handler would take an error to mean that the step failed.
-fn parse<T: FromJson>(host: &Host, name: &str, stored: &[u8]) -> T {
+/// Parses a stored value. A mismatch must end the attempt, because a handler would take an error to mean that the step
+/// failed.
+fn parse<T: FromJson>(name: &str, stored: &[u8]) -> std::result::Result<T, String> {
     let parsed = match std::str::from_utf8(stored) {
         Ok(text) => T::from_json(text),
         Err(error) => Err(format!(": {error}")),
     };
-    match parsed {
-        Ok(value) => value,
-        Err(wrong) => host.abort(&format!(
+    parsed.map_err(|wrong| {
+        format!(
             "the stored value of step `{name}` isn't what this handler expects{wrong}; \
              if an earlier version of the handler stored it, `jobq retry ID --from {name}` runs the step again"
-        )),
-    }
+        )
+    })
 }
 
 #[cfg(test)]
@@ -385,14 +385,14 @@ mod tests {
     }
 
     #[test]
-    fn a_stored_value_of_another_type_is_fatal() {
+    fn a_stored_value_of_another_type_does_not_fit_the_history() {
         let fake = Fake::new().step("order", "seventeen");
         let message = "the stored value of step `order` isn't what this handler expects: \
                        invalid type: string \"seventeen\", expected u32 at line 1 column 11; \
                        if an earlier version of the handler stored it, `jobq retry ID --from order` runs the step again";
         assert_eq!(
             run(&fake, |ctx: &Context| Ok(ctx.step::<u32>("order", || Ok(1)).ok())),
-            Err(Error::Fatal(message.into()))
+            Err(Error::Retry(message.into()))
         );
     }
 

@@ -39,6 +39,10 @@ export class FakeFollowUps {
     }
   }
 
+  hasAnyOutsideSteps() {
+    return this.#ofAttempt.size > 0
+  }
+
   committedIds() {
     return this.committed.map((job) => this.#ids.get(job))
   }

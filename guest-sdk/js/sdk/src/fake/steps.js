@@ -3,6 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { fatal, retry, snooze } from '../handler/answers.js'
+import { isForSignal } from '../handler/host.js'
 import { milliseconds } from '../values/duration.js'
 import { decode, encode } from '../values/json.js'
 
@@ -24,6 +25,8 @@ export class FakeStore {
   #unreached
   /** The steps that contain steps and have failed in this attempt. Only the next attempt tries them again. */
   #postponed = new Set()
+  /** The steps and waits that were reached after a job was enqueued outside every step. */
+  #reachedAfterFollowUps = new Set()
   #patches = new Map()
   #options
   #events
@@ -46,7 +49,10 @@ export class FakeStore {
   }
 
   reach(names) {
-    for (const name of names) this.#unreached.delete(name)
+    for (const name of names) {
+      this.#unreached.delete(name)
+      if (this.#followUps.hasAnyOutsideSteps()) this.#reachedAfterFollowUps.add(name)
+    }
   }
 
   /** Fails the attempt unless it has reached all recorded steps and waits in `parent`, or at the top level. */
@@ -119,11 +125,21 @@ export class FakeStore {
       byDeadline.find((wait) => this.#outcome(wait, left(wait)) !== undefined)
     if (winner === undefined) {
       if (!suspends) return { poll_in_ms: POLL_MS }
+      this.#checkSuspension(waits)
       return this.#end(snooze(Math.min(left(byDeadline[0]), INDEFINITELY)))
     }
     if (winner.backoff) return { index: waits.indexOf(winner) }
     this.#commit(winner.name, { value: this.#outcome(winner, left(winner)) })
     return this.#reply(waits, winner)
+  }
+
+  #checkSuspension(waits) {
+    const signal = waits.find((wait) => isForSignal(wait) && this.#reachedAfterFollowUps.has(wait.name))
+    if (signal === undefined) return
+    const why =
+      "a job that was enqueued outside every step isn't added until this job completes, so it can't lead to " +
+      'the signal; enqueue it inside a step'
+    this.#refuse('wait', signal.name, why)
   }
 
   #now() {

@@ -60,4 +60,5 @@
  * @typedef {{ index?: number | null, value?: string | null, jobs?: any[], poll_in_ms?: number }} FirstWait
  */
 
-export {}
+/** @type {(wait: WaitRequest) => boolean} */
+export const isForSignal = ({ for_ms, ids, backoff }) => for_ms === undefined && ids === undefined && !backoff

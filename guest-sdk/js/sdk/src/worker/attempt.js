@@ -92,6 +92,15 @@ export class Attempt {
     return (this.#updates ??= new Updates((action, fields) => this.#send(action, JSON.stringify(fields).slice(1, -1))))
   }
 
+  isWorkerStopping() {
+    return this.#reporter.isStopping()
+  }
+
+  /** Called when a full disk has refused a write. The daemon restarts the timeout then, so that no work is repeated. */
+  restartTimeout() {
+    if (!this.cancelled) this.deadline = performance.now() + Math.max(this.#raw.timeout_ms, this.leaseMs)
+  }
+
   /** @param {JobCancelled['reason']} reason */
   cancel(reason) {
     if (this.cancelled) return

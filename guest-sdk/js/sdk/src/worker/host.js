@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 
 import { ApiError, DatabaseLocked, LeaseLost } from '../errors.js'
 import { Misuse } from '../handler/answers.js'
+import { isForSignal } from '../handler/host.js'
 import { jsonArray } from '../values/json.js'
 import { isRefusedStep } from './reporter.js'
 
@@ -27,6 +28,10 @@ export class HttpHost {
   #jobsOfSteps = new Map()
   /** The ids of the follow-up jobs that haven't been added. @type {Set<string>} */
   #uncommitted = new Set()
+  /** Whether the worker was stopping when a step or a wait last ended. The daemon then begins no more steps. */
+  #isStopping = false
+  /** The steps and waits that were called after a job was enqueued outside every step. @type {Set<string>} */
+  #reachedAfterFollowUps = new Set()
   /** The steps and waits that the handler has called. @type {string[]} */
   reached = []
   /** The jobs to add when the attempt completes. @type {FollowUp[]} */
@@ -101,12 +106,13 @@ export class HttpHost {
   /** @type {Host['reach']} */
   reach(names) {
     this.reached.push(...names)
+    if (this.followUps.length > 0) for (const name of names) this.#reachedAfterFollowUps.add(name)
   }
 
   /** @type {Host['begin']} */
   begin(name, parent, once) {
     this.#jobsOfSteps.set(name, [])
-    const fields = members({ name, parent, once, reached: this.#reachedUnlessStored(name) })
+    const fields = members({ name, parent, once, reached: this.#reachedUnlessStored(name), stopping: this.#isStopping })
     return this.#request('begin', fields, `step \`${name}\` was refused`)
   }
 
@@ -118,12 +124,14 @@ export class HttpHost {
     const request = this.#attempt.request('step/finish', fields, { outlastsTimeout: true })
     await this.#explainErrors(request, `step \`${name}\` has run, but its value can't be stored`)
     for (const { id } of jobs) this.#uncommitted.delete(id)
+    this.#noteEnd()
   }
 
   /** @type {Host['fail']} */
   async fail(name, request) {
     const fields = members({ name, ...request })
     const { failure } = await this.#request('fail', fields, `the failure of step \`${name}\` can't be stored`)
+    this.#noteEnd()
     return failure
   }
 
@@ -144,7 +152,10 @@ export class HttpHost {
     const problem = `the wait \`${name}\` was refused`
     if (suspends) await this.#explainErrors(this.#attempt.flushAll(), problem)
     const reached = waits.length === 1 ? this.#reachedUnlessStored(name) : this.reached
-    const response = await this.#request('wait-for-first', members({ waits, poll: !suspends, reached }), problem)
+    const followsEnqueue = waits.some((wait) => isForSignal(wait) && this.#reachedAfterFollowUps.has(wait.name))
+    const state = { reached, stopping: this.#isStopping, follows_enqueue: followsEnqueue }
+    const response = await this.#request('wait-for-first', members({ waits, poll: !suspends, ...state }), problem)
+    if (typeof response.index === 'number') this.#noteEnd()
     if (!response.suspended) return response
     this.#attempt.cancel('suspended')
     throw this.#attempt.signal.reason
@@ -154,6 +165,11 @@ export class HttpHost {
   abort(message) {
     this.#attempt.abort(message)
     return this.#attempt.signal.reason
+  }
+
+  /** Called when a step or a wait has ended, so that the steps that it makes ready begin together or not at all. */
+  #noteEnd() {
+    this.#isStopping = this.#attempt.isWorkerStopping()
   }
 
   /**

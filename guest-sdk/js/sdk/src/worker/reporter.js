@@ -53,6 +53,10 @@ export class Reporter {
     this.#stopping = stopping
   }
 
+  isStopping() {
+    return this.#stopping.aborted
+  }
+
   /**
    * Sends a request once.
    * @param {string} action the path below `/v1/work`
@@ -101,6 +105,7 @@ export class Reporter {
       } catch (error) {
         if (!isRetryable(error)) throw error
         if (error instanceof DatabaseLocked && !outlastsLock) throw error
+        if (error instanceof ApiError && error.code === 'disk_full') attempt.restartTimeout()
         const wasCutOff = error instanceof ConnectionFailed && error.wasSent && !(error instanceof UnexpectedResponse)
         if (wasCutOff && length > LARGE_BODY && ++uploads === MAX_LARGE_UPLOADS) {
           throw new TooLarge(413, { detail: `${uploads} uploads of ${length} characters were cut off: send less data` })
@@ -108,7 +113,7 @@ export class Reporter {
         if (!delays) this.#logger.warn(`reporting ${attempt.label} failed, retrying: ${error.message}`)
       }
       await sleep((delays ??= pauses(2000)).next().value)
-      const mayGoOn = outlastsTimeout && attempt.cancelled === 'timed_out' && !this.#stopping.aborted
+      const mayGoOn = outlastsTimeout && attempt.cancelled === 'timed_out' && !this.isStopping()
       if (!mayGoOn) attempt.signal.throwIfAborted()
     }
   }

@@ -39,6 +39,11 @@ export const duplicate = (name) =>
   `duplicate step: \`${name}\` was used twice in this attempt; give each step and wait its own name`
 
 /** @type {(name: string) => string} */
+export const repeatedWait = (name) =>
+  `duplicate wait: \`${name}\` was used twice in this attempt; keep the first wait's promise in a variable, and ` +
+  'pass it to each race'
+
+/** @type {(name: string) => string} */
 export const noWork = (name) => `step \`${name}\` needs a function: write \`step(name, () => …)\``
 
 /** @type {(name: string) => string} */

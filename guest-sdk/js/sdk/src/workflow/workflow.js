@@ -231,10 +231,13 @@ export class Workflow {
   #checkName(call) {
     const { name } = call
     if (typeof name !== 'string' || !name.isWellFormed()) return this.abort(mistakes.invalidName(name))
-    const earlier = call instanceof Patch ? undefined : this.#named.get(name)?.scope
+    const earlier = call instanceof Patch ? undefined : this.#named.get(name)
+    if (earlier === undefined) return
+    const { scope } = earlier
     // The next try of a step calls the same steps again.
-    const isFree = earlier === undefined || (earlier instanceof Try && earlier.isClosed && !earlier.hasFinished())
-    if (!isFree) this.abort(mistakes.duplicate(name))
+    if (scope instanceof Try && scope.isClosed && !scope.hasFinished()) return
+    const repeatsWait = call instanceof Wait && earlier instanceof Wait && scope.pending.has(earlier)
+    this.abort(repeatsWait ? mistakes.repeatedWait(name) : mistakes.duplicate(name))
   }
 
   /** @param {Call} call */

@@ -65,6 +65,8 @@ class FakeHost:
         self._send = send
         self._thread = threading.get_ident()
         self._reached: set[str] = set()
+        self._reached_early: set[str] = set()
+        """The names that were reached before any job was enqueued outside every step."""
         # The steps with nested steps that have failed. The host tries them again only in a later attempt.
         self._postponed: set[str] = set()
 
@@ -165,6 +167,13 @@ class FakeHost:
         answer = await self.poll_waits(waits)
         if isinstance(answer, Over):
             return answer
+        signals = [wait for wait in waits if wait.is_for_signal() and wait.name not in self._reached_early]
+        if signals:
+            raise self._refuse(
+                signals[0].name,
+                "a job that was enqueued outside every step isn't added until this job completes, so it can't lead to "
+                "the signal; enqueue it inside a step",
+            )
         deadline = min(self._store._records[wait.name].deadline for wait in waits)
         raise self._end(Snooze(seconds=min(deadline - self._now, INDEFINITELY)))
 
@@ -199,6 +208,8 @@ class FakeHost:
 
     def reach(self, name: str) -> None:
         self._reached.add(name)
+        if not self.uncommitted[None]:
+            self._reached_early.add(name)
 
     def abort(self, message: str) -> BaseException:
         return self._end(Fatal(message))

@@ -64,6 +64,11 @@ class Attempt:
     def has_updates(self) -> bool:
         return bool(self.lines) or self.progress is not self.sent_progress
 
+    def restart_timeout(self) -> None:
+        """Called when a full disk has refused a write. The daemon does the same, so that no work is repeated."""
+        if self.cancel_reason is None:
+            self.deadline = time.monotonic() + max(self.job.timeout_ms, self.job.lease_ms) / 1000
+
     def abort(self, error: str) -> None:
         """Makes the job dead without waiting for the handler. The daemon accepts this even after a suspension."""
         if self.cancel_reason in (None, "suspended") and not self.is_aborted:

@@ -38,6 +38,9 @@ class FollowUps:
         with self._lock:
             self._uncommitted_ids.difference_update(job.id for job in jobs)
 
+    def has_any_outside_steps(self) -> bool:
+        return None in self._by_step
+
     def first_uncommitted(self, ids: list[str]) -> str | None:
         return next((id for id in ids if id in self._uncommitted_ids), None)
 

@@ -92,7 +92,11 @@ class HttpHost:
         self._started_at = time.time()
         self._follow_ups = FollowUps()
         self._reached: list[str] = []
+        self._reached_early: set[str] = set()
+        """The names that were reached before any job was enqueued outside every step."""
         self._has_returned = False
+        # Whether the worker was stopping when a step or a wait last ended. The daemon then begins no more steps.
+        self._is_stopping = False
 
     def completion(self, result: str) -> Report:
         """Returns the report for a handler that has returned this JSON."""
@@ -138,7 +142,7 @@ class HttpHost:
         return history.names
 
     async def begin(self, step: Step) -> Try | Outcome | None:
-        fields = {"name": step.name, "parent": name_of(step.parent), "once": step.once, "reached": self._reached}
+        fields = {"name": step.name, "parent": name_of(step.parent), "once": step.once, **self._state()}
         begun = await self._post("begin", f"step `{step.name}`", fields, _parse_begun)
         if begun.state == "open":
             # These are the jobs of an earlier try.
@@ -158,6 +162,7 @@ class HttpHost:
         }
         await self._post("finish", f"step `{run.step.name}`", fields, no_content)
         self._follow_ups.mark_committed(jobs)
+        self._note_end()
 
     async def fail(self, run: Try, error: BaseException) -> Failure | None:
         name = run.step.name
@@ -167,6 +172,7 @@ class HttpHost:
             log.warning("step `%s` of %s has failed", name, self._attempt, exc_info=error)
         fields = {"name": name, "failure": failure_of(error), "tries": run.step.tries, **_retry_of(answer)}
         failed = await self._post("fail", f"step `{name}`", fields, _parse_failed)
+        self._note_end()
         return failed.failure
 
     async def wait_for_first(self, waits: list[Wait]) -> Over:
@@ -190,6 +196,8 @@ class HttpHost:
 
     def reach(self, name: str) -> None:
         self._reached.append(name)
+        if not self._follow_ups.has_any_outside_steps():
+            self._reached_early.add(name)
 
     def abort(self, message: str) -> BaseException:
         self._io.call(self._attempt.abort, printable(message))
@@ -208,6 +216,13 @@ class HttpHost:
     def is_handler_thread(self) -> bool:
         return threading.get_ident() == self._attempt.thread
 
+    def _state(self) -> dict[str, object]:
+        return {"reached": self._reached, "stopping": self._is_stopping}
+
+    def _note_end(self) -> None:
+        """Called when a step or a wait has ended, so that the steps that it makes ready begin together or not at all."""
+        self._is_stopping = self._reporter.is_stopping()
+
     def _unwinding(self) -> BaseException:
         """Returns the exception that the handler gets once its attempt is over."""
         if self._attempt.interrupt is not None:
@@ -225,10 +240,12 @@ class HttpHost:
                     f"`{wait.name}` can't wait for job {id}, which isn't committed yet; "
                     "enqueue it inside a step, and wait for it after that step has finished"
                 )
-        fields = {"waits": waits, "poll": poll, "reached": self._reached}
+        follows_enqueue = any(wait.is_for_signal() and wait.name not in self._reached_early for wait in waits)
+        fields = {"waits": waits, "poll": poll, "follows_enqueue": follows_enqueue, **self._state()}
         first = await self._post("wait-for-first", _subject_of(waits), fields, _parse_first)
         if first.index is None:
             return NotOver(first.poll_in_ms or 0)
+        self._note_end()
         jobs = [FinishedJob(job.id, job.status, json.loads(job.result or "null"), job.error) for job in first.jobs]
         return Over(first.index, first.value, jobs)
 

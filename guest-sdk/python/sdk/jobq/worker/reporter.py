@@ -65,7 +65,9 @@ def is_transient(error: JobqError) -> bool:
 
 
 class Reporter:
-    def __init__(self, transport: Transport) -> None:
+    def __init__(self, transport: Transport, is_stopping: Callable[[], bool]) -> None:
+        self.is_stopping = is_stopping
+        """Returns whether the worker is stopping."""
         self._transport = transport
         self._completions = Batcher(self._complete_batch)
         # The loop holds its tasks only weakly.
@@ -182,6 +184,8 @@ class Reporter:
                 outlives_attempt = action == "step/finish" and attempt.cancel_reason == "timed_out"
                 if not is_transient(error) or (_is_over(attempt) and not outlives_attempt):
                     raise
+                if isinstance(error, ApiError) and error.code == "disk_full":
+                    attempt.restart_timeout()
                 broken_uploads += len(body) > LARGE_BODY and _is_broken_connection(error)
                 if broken_uploads == MAX_BROKEN_UPLOADS:
                     detail = f"the connection broke {broken_uploads} times while sending {len(body)} bytes"

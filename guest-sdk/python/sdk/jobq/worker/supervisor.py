@@ -56,7 +56,7 @@ class Supervisor:
     ) -> None:
         self._settings = settings
         self._session = new_session()
-        self._reporter = Reporter(Transport(settings.endpoint, self._session))
+        self._reporter = Reporter(Transport(settings.endpoint, self._session), self._is_stopping)
         self._claimer = Claimer(settings.endpoint, settings.name, handlers)
         # Up to `concurrency` handlers that were suspended can be unwinding without holding a slot.
         self._runner = Runner(handlers, 2 * settings.concurrency, self._reporter, io, handler_loop, self._on_end)

@@ -25,6 +25,7 @@ class Journal:
         self.running: list[Try] = []
         self._on_stop = on_stop
         self._names: set[str] = set()
+        self._open_waits: set[str] = set()
         self._patches: dict[str, bool] = {}
 
     def stop(self, error: BaseException) -> BaseException:
@@ -54,9 +55,23 @@ class Journal:
             parent.has_nested_steps = True
         self.host.reach(name)
 
+    def reach_wait(self, name: str) -> None:
+        if name in self._open_waits:
+            problem = f"wait `{name}` was refused: this attempt has already used that name"
+            raise self.abort(
+                f"{problem}; keep the first wait's task instead of cancelling it, and pass it to each race"
+            )
+        self.reach(name, None)
+        self._open_waits.add(name)
+
+    def close_wait(self, name: str) -> None:
+        """Notes that the handler has received the outcome of a wait."""
+        self._open_waits.discard(name)
+
     def release(self, name: str) -> None:
         """Lets the handler repeat a wait that has lost a race or was cancelled."""
         self._names.discard(name)
+        self.close_wait(name)
 
     async def history(self) -> list[str]:
         return await self._call(self.host.history)

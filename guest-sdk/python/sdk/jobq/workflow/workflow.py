@@ -114,6 +114,7 @@ class Workflow:
         self._check_blocking(waits[0].name, None)
         over = _block(self._journal.wait_for_first(waits))
         first = waits[over.index]
+        self._journal.close_wait(first.name)
         for wait in waits:
             if wait is not first:
                 self._journal.release(wait.name)
@@ -160,6 +161,7 @@ class Workflow:
         except asyncio.CancelledError:
             self._journal.release(wait.name)
             raise
+        self._journal.close_wait(wait.name)
         return over.value_for(wait)
 
     def _next_try(self, step: Step) -> Outcome | None:
@@ -188,7 +190,7 @@ class Workflow:
     def _reach_wait(self, wait: Wait) -> None:
         self._enter(wait.name)
         self._refuse_wait_in_step(wait)
-        self._journal.reach(wait.name, None)
+        self._journal.reach_wait(wait.name)
 
     def _enter(self, name: str) -> Try | None:
         """Checks that the calling code may use steps and waits, and returns the try that it belongs to."""

@@ -52,6 +52,10 @@ impl FakeFollowUps {
         self.committed.iter().chain(self.pending.iter().filter(|entry| entry.step.is_none()))
     }
 
+    pub(super) fn has_any_outside_steps(&self) -> bool {
+        self.pending.iter().any(|entry| entry.step.is_none())
+    }
+
     /// Whether a finished step has committed this job.
     pub(super) fn is_child(&self, id: &str) -> bool {
         self.committed.iter().any(|entry| entry.id == id && entry.step.is_some())

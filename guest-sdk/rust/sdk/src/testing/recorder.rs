@@ -119,6 +119,10 @@ impl Recorder {
         self.end_attempt(fatal(message))
     }
 
+    pub(crate) fn diverge(&self, message: &str) -> ! {
+        self.end_attempt(retry(message))
+    }
+
     /// Returns the index and the outcome of the first wait that is over, or ends the attempt if none is.
     pub(crate) fn wait_for_first(&self, waits: &[Wait]) -> (usize, Outcome) {
         if let [Wait { name, condition: Condition::Backoff }] = waits {
@@ -163,6 +167,15 @@ impl Recorder {
     }
 
     fn suspend(&self, waits: &[Wait], snooze: Duration) -> ! {
+        let mut signals = waits.iter().filter(|wait| matches!(wait.condition, Condition::Signal { .. }));
+        let has_new_signal =
+            signals.any(|wait| !self.state.borrow().steps.reached_before_follow_ups.contains(&wait.name));
+        if has_new_signal && self.state.borrow().follow_ups.has_any_outside_steps() {
+            self.abort(
+                "a job that was enqueued outside every step isn't added until this job completes, so it can't lead to \
+                 the signal; enqueue it inside a step",
+            );
+        }
         let awaited = waits.iter().find(|wait| !matches!(wait.condition, Condition::Sleep(_)));
         self.state.borrow_mut().waits.waiting_for = awaited.map(|wait| wait.name.clone());
         self.end_attempt(Error::Snooze(snooze))
@@ -246,6 +259,9 @@ impl Recorder {
             self.end_attempt(fatal(format!(
                 "one attempt may enqueue at most {MAX_FOLLOW_UPS} follow-up jobs; let several jobs enqueue a part each"
             )));
+        }
+        if step.is_none() && !state.follow_ups.has_any_outside_steps() {
+            state.steps.note_first_follow_up();
         }
         Ok(state.follow_ups.add(step, job))
     }

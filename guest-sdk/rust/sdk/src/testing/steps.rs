@@ -30,6 +30,8 @@ pub(super) struct FakeSteps {
     steps: Vec<Step>,
     /// The names that this attempt has reached.
     reached: HashSet<String>,
+    /// Those that it had reached when it first enqueued a job outside every step.
+    pub(super) reached_before_follow_ups: HashSet<String>,
     /// The names that this attempt can't use again: its running steps, and the steps and waits that it has seen end.
     used: HashSet<String>,
     /// The ids for which `patched` has answered `true`.
@@ -78,6 +80,10 @@ impl FakeSteps {
     pub(super) fn start_attempt(&mut self) {
         self.reached.clear();
         self.used.clear();
+    }
+
+    pub(super) fn note_first_follow_up(&mut self) {
+        self.reached_before_follow_ups = self.reached.clone();
     }
 
     pub(super) fn preset(&mut self, name: &str, json: String) {

@@ -167,6 +167,12 @@ impl Imports {
         unreachable!("the host has ended the attempt")
     }
 
+    pub(crate) fn diverge(&self, message: &str) -> ! {
+        flush_stdout();
+        workflow::diverge(message);
+        unreachable!("the host has ended the attempt")
+    }
+
     pub(crate) fn wait_for_first(&self, waits: &[Wait]) -> (usize, Outcome) {
         flush_stdout();
         let waits: Vec<workflow::Wait> = waits.iter().map(workflow::Wait::from).collect();

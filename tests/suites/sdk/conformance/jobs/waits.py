@@ -15,6 +15,14 @@ def handle(payload: dict[str, str], ctx: Context):
                 return error.signal
         case "uncaught":
             return ctx.wait_for_signal("approved", timeout="50ms")
+        case "ask":
+            ctx.enqueue("answers", {"do": "nothing"})
+            return ctx.wait_for_signal("approved")
+        case "notify":
+            ctx.wait_for_first(waits.signal("approved"), waits.signal("rejected"))
+            ctx.enqueue("answers", {"do": "nothing"})
+            ctx.wait_for_first(waits.signal("rejected"), waits.sleep("cool-off", "300ms"))
+            return "notified"
         case "race":
             return ctx.wait_for_first(waits.signal("approved"), waits.sleep("deadline", "50ms")).name
         case "past":

@@ -13,6 +13,14 @@ export async function handle(payload: { do: string }, ctx: Context) {
       }
     case 'uncaught':
       return await ctx.waitForSignal('approved', { timeout: '50ms' })
+    case 'ask':
+      ctx.enqueue('answers', { do: 'nothing' })
+      return await ctx.waitForSignal('approved')
+    case 'notify':
+      await Promise.race([ctx.waitForSignal('approved'), ctx.waitForSignal('rejected')])
+      ctx.enqueue('answers', { do: 'nothing' })
+      await ctx.sleep('cool-off', '300ms')
+      return 'notified'
     case 'race':
       return await Promise.race([ctx.waitForSignal('approved'), ctx.sleep('deadline', '50ms').then(() => 'deadline')])
     case 'past':
