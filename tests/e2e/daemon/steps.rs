@@ -236,3 +236,28 @@ fn a_sleep_snoozes_the_job_without_using_an_attempt() {
     assert_eq!(job["status"], "pending");
     assert_eq!(effects(&project), ["before 1 0", "between 1 0"]);
 }
+
+#[test]
+fn a_hundred_steps_outlast_the_timeout_and_none_is_repeated() {
+    let project = project("timeout = '5s'\nmax_attempts = 1");
+    let _daemon = project.daemon();
+    let slow = |number: u32| json!({ "op": "run", "name": number.to_string(), "to": "/trace/all", "ms": 55 });
+    let id = project.enqueue("steps", &Value::from_iter((0..100).map(slow)).to_string(), &[]);
+    project.await_status(&id, "completed");
+    assert_eq!(effects(&project), Vec::from_iter((0..100).map(|number| format!("{number} 1 0"))));
+}
+
+#[test]
+fn max_attempts_counts_the_failures_since_the_last_finished_step() {
+    let project = project("max_attempts = 2");
+    let _daemon = project.daemon();
+    let steady = json!([run("a"), fail(1), run("b"), fail(2), run("c"), fail(3), run("d")]);
+    let id = project.enqueue("steps", &steady.to_string(), &[]);
+    assert_eq!(project.await_status(&id, "completed")["attempts"], 4);
+
+    let stalled = json!([run("a"), fail(1), run("b"), fail(2), fail(3), run("c")]).to_string();
+    let id = project.enqueue("steps", &stalled, &[]);
+    assert_eq!(project.await_status(&id, "dead")["attempts"], 3);
+    let id = project.enqueue("steps", &stalled, &["--max-attempts", "1"]);
+    assert_eq!(project.await_status(&id, "dead")["attempts"], 1);
+}

@@ -329,3 +329,12 @@ fn a_type_that_no_daemon_has_loaded_is_shown_with_its_own_limits_and_grants() {
     assert_eq!(first("acme", "/v1/plugins").unwrap()["limits"]["memory_bytes"], 64 << 20);
     assert_eq!(first("zeta", "/v1/plugins?type=acme.a"), None);
 }
+
+#[test]
+fn the_ceiling_caps_the_tries_of_a_step() {
+    let served = start("max_attempts = 2\nbackoff = { base = '0s', max = '0s' }");
+    let step = "job.step('ship', (earlier) => { throw new Error(`try ${earlier + 1}`) }, { tries: 5 })";
+    served.deploy("acme.a", &with(returning(step), "settings", json!({ "backoff": { "base": "0s", "max": "0s" } })));
+    let job = served.finish("acme.a", &json!({}));
+    assert!(job["error"].as_str().unwrap().contains("try 2"), "{job}");
+}

@@ -55,18 +55,18 @@ fn empty_files_leave_some_inodes() {
     assert_reserve_is_kept("size=1g,nr_inodes=5000", filler);
 }
 
-#[slow_test]
-fn follow_ups_are_denied_before_the_disk_is_full() {
-    let served = start("size=64m", "");
+#[test]
+fn follow_ups_wait_for_room_and_their_job_does_not_fail() {
+    let mut served = start("size=64m", "");
     assert_eq!(served.post("/v1/types/follow/pause", "{}").status, 200);
-    let mut last = Value::Null;
-    while let Some(id) = served.post("/v1/jobs", &follow_up().to_string()).json().get("id") {
-        last = id.clone();
-    }
+    let path = format!("/v1/jobs/{}", served.post("/v1/jobs", &follow_up().to_string()).json()["id"].as_str().unwrap());
+    let filler = served.leave_room(7 << 20);
+    let is_refused = || served.post("/v1/jobs?force=true", r#"{"type": "unserved"}"#).status == 429;
+    eventually("the reserve", || is_refused().then_some(()));
 
     assert_eq!(served.post("/v1/types/follow/resume", "{}").status, 200);
-    let path = format!("/v1/jobs/{}", last.as_str().unwrap());
-    let job = eventually("the last job", || Some(served.get(&path)).filter(|job| job["status"] == "completed"));
-    let result = job["result"].to_string();
-    assert!(result.contains("denied") && result.contains("`disk_reserve`"), "{result}");
+    served.daemon.await_line("is waiting to store its follow-up jobs");
+    std::fs::remove_file(filler).unwrap();
+    let job = eventually("the job", || Some(served.get(&path)).filter(|job| !job["completed_at"].is_null()));
+    assert!(job["attempts"] == 1 && job["result"].as_str().unwrap().contains("\"id\""), "{job}");
 }

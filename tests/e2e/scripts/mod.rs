@@ -6,10 +6,13 @@ mod engine;
 mod failures;
 mod files;
 mod loading;
+mod long_workflows;
 mod network;
 mod pending_work;
 mod python;
+mod recovery;
 mod reuse;
+mod rollouts;
 mod support;
 mod workflows;
 

@@ -6,10 +6,10 @@ use serde_json::{Value, json};
 use super::support::project;
 use crate::project::TestProject;
 
-/// No worker serves `stuck`, so its jobs stay pending.
+/// No worker serves `unserved`, so its jobs stay pending.
 const SETTINGS: &str = "backoff = { base = '0s', max = '0s' }\n\
-    [jobs.stuck]\nhandler = 'external'\n\
-    [jobs.flow]\nenqueue = ['child', 'stuck']\n";
+    [jobs.unserved]\nhandler = 'external'\n\
+    [jobs.flow]\nenqueue = ['child', 'flow', 'unserved']\n";
 
 /// A child that dies in its first attempt, if its payload says so.
 const CHILD: &str = "import { fatal } from 'jobq-sdk'
@@ -19,27 +19,32 @@ const CHILD: &str = "import { fatal } from 'jobq-sdk'
     }";
 
 /// Returns a project in which the handler of `flow` has this `body`.
-fn flow(body: &str) -> TestProject {
-    let project = project(SETTINGS);
+pub(super) fn flow(body: &str) -> TestProject {
+    flow_with("", body)
+}
+
+/// Like [`flow`], with `settings` in the table `[jobs.flow]`.
+pub(super) fn flow_with(settings: &str, body: &str) -> TestProject {
+    let project = project(&format!("{SETTINGS}{settings}\n"));
     project.script("flow.js", &source(body)).script("child.js", CHILD);
     project
 }
 
-fn source(body: &str) -> String {
+pub(super) fn source(body: &str) -> String {
     format!(
         "import {{ StepFailed, fatal }} from 'jobq-sdk'\nexport async function handle(payload, ctx) {{\n{body}\n}}\n"
     )
 }
 
 /// Replaces the handler of `flow`, and waits until the daemon runs it. A job without a payload returns `version`.
-fn redeploy(project: &TestProject, version: &str, body: &str) {
+pub(super) fn redeploy(project: &TestProject, version: &str, body: &str) {
     let body = format!("if (Object.keys(payload).length === 0) return '{version}'\n{body}");
     project.script("flow.js", &source(&body));
     project.await_result("flow", version);
 }
 
 /// Waits until a job is dead, and returns its error.
-fn error(project: &TestProject, id: &str) -> String {
+pub(super) fn error(project: &TestProject, id: &str) -> String {
     project.await_status(id, "dead")["error"].as_str().unwrap().to_owned()
 }
 
@@ -61,7 +66,12 @@ pub(super) fn steps(job: &Value) -> Vec<String> {
     job["steps"].as_array().unwrap().iter().map(describe).collect()
 }
 
-fn follow_ups(project: &TestProject, id: &str) -> Vec<String> {
+/// Returns how each attempt has ended.
+pub(super) fn outcomes(job: &Value) -> Vec<&str> {
+    job["attempts_log"].as_array().unwrap().iter().map(|attempt| attempt["outcome"].as_str().unwrap()).collect()
+}
+
+pub(super) fn follow_ups(project: &TestProject, id: &str) -> Vec<String> {
     let job = project.show(id);
     job["follow_ups"].as_array().unwrap().iter().map(|job| job["id"].as_str().unwrap().to_owned()).collect()
 }
@@ -128,29 +138,6 @@ fn steps_behind_a_limiter_are_not_repeated_because_others_fail() {
     let id = project.enqueue("flow", "{}", &["--max-attempts", "2"]);
     assert_eq!(result(&project, &id), 105);
     assert_eq!(project.show(&id)["attempts"], 1);
-}
-
-const EXPENSE: &str = "
-    if (payload.amount > LIMIT && !(await ctx.waitForSignal('approved'))) return 'rejected'
-    return ctx.step('pay', () => 'paid')";
-
-#[test]
-fn a_job_that_has_left_its_history_continues_once_the_old_code_is_restored() {
-    let old = EXPENSE.replace("LIMIT", "100");
-    let project = flow(&old);
-    let _daemon = project.daemon();
-    let id = project.enqueue("flow", r#"{"amount": 500}"#, &[]);
-    project.await_wait(&id, "approved");
-
-    let new = EXPENSE.replace("LIMIT", "1000");
-    redeploy(&project, "new", &new);
-    run(&project, &["signal", &id, "approved", "false"]);
-    let error = error(&project, &id);
-    assert!(error.contains("the replay has left its history") && error.contains("`approved`"), "{error}");
-
-    redeploy(&project, "restored", &old);
-    run(&project, &["retry", &id]);
-    assert_eq!(result(&project, &id), "rejected");
 }
 
 #[test]
@@ -366,7 +353,7 @@ fn children_with_one_key_are_one_job_that_cannot_be_deleted_before_the_wait() {
 
 #[test]
 fn cancelling_reaches_the_children_that_are_not_awaited_only_on_request() {
-    let project = flow("await ctx.step('start', () => ctx.enqueue('stuck', {}))\nawait ctx.waitForSignal('go')");
+    let project = flow("await ctx.step('start', () => ctx.enqueue('unserved', {}))\nawait ctx.waitForSignal('go')");
     let _daemon = project.daemon();
     for (flags, status) in [(&[][..], "pending"), (&["--children"][..], "cancelled")] {
         let id = project.enqueue("flow", "{}", &[]);
@@ -379,7 +366,7 @@ fn cancelling_reaches_the_children_that_are_not_awaited_only_on_request() {
 #[slow_test]
 fn a_step_can_start_as_many_jobs_as_a_wait_covers_and_more_is_fatal_at_once() {
     let project = flow(
-        "const start = () => Array.from({ length: payload.count }, () => ctx.enqueue('stuck', {}))
+        "const start = () => Array.from({ length: payload.count }, () => ctx.enqueue('unserved', {}))
          await ctx.waitForJobs('all', await ctx.step('start', start))",
     );
     let _daemon = project.daemon();
@@ -387,7 +374,7 @@ fn a_step_can_start_as_many_jobs_as_a_wait_covers_and_more_is_fatal_at_once() {
     let job = project.await_status(&too_many, "dead");
     assert!(job["attempts"] == 1 && job["error"].as_str().unwrap().contains("10000"), "{job}");
     project.await_wait(&project.enqueue("flow", r#"{"count": 10000}"#, &["--timeout", "5m"]), "all");
-    assert_eq!(project.count("SELECT count(*) FROM jobs WHERE type = 'stuck'"), 10_000);
+    assert_eq!(project.count("SELECT count(*) FROM jobs WHERE type = 'unserved'"), 10_000);
 }
 
 #[test]

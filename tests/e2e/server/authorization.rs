@@ -286,8 +286,8 @@ fn whoever_replaces_a_child_takes_it_from_its_waiting_parent() {
         project.await_wait(&parent, "all");
 
         queue.create(caller, &json!({ "type": "target", "payload": 2, "key": key, "replace": true })).unwrap();
-        let refusal = project.await_death(&parent);
-        assert!(refusal.contains("replaced"), "{caller:?}: {refusal}");
+        let joined = project.await_operations(&parent).remove(1);
+        assert!(joined.to_lowercase().contains("cancelled"), "{caller:?}: {joined}");
         let listed = project.jobq(&["list", "--type", "target", "--key", &key, "-o", "ndjson"]).stdout;
         let child = project.show(serde_json::from_str::<Value>(&listed).unwrap()["id"].as_str().unwrap());
         assert_eq!((&child["status"], &child["enqueued_by"]), (&json!("pending"), &Value::Null), "{caller:?}");

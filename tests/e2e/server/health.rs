@@ -32,7 +32,7 @@ impl Served {
         eventually(text, || self.project.jobq(&["why", id]).stdout.contains(text).then_some(()));
     }
 
-    fn has_metric(&self, line: &str) -> bool {
+    pub(super) fn has_metric(&self, line: &str) -> bool {
         self.send("GET", "/metrics", &[], "").body.lines().any(|found| found == line)
     }
 }

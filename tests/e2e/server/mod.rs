@@ -27,5 +27,6 @@ mod work;
 mod work_crashes;
 mod work_steps;
 mod work_waits;
+mod work_workflows;
 mod writes;
 mod wrong_clock;

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from effects import Effect
-from generate import Program, Twist, nodes_by_name
+from generate import CHANGES, Program, Twist, nodes_by_name
 from reference import Impossible, Interpreter, Path, Tries, is_failure
 
 # The job's `max_attempts`, which is also the default for the tries of a step.
@@ -25,7 +25,6 @@ NOT_AWAITED = r"`unawaited\d+` (isn't|wasn't) awaited"
 
 # The error with which each twist may end.
 REFUSALS = {
-    Twist.DEPLOYMENT: LEFT_HISTORY,
     Twist.READ: LEFT_HISTORY,
     Twist.TIMER: RACED_WITH_IO,
     Twist.PAUSE: RACED_WITH_IO,
@@ -56,6 +55,9 @@ class Observed:
     effects: list[Effect]
     # How many children each step has enqueued.
     children: dict[str, int]
+    # The outcomes of its attempts.
+    outcomes: list[str]
+    has_run_old_code: bool
 
 
 @dataclass
@@ -77,15 +79,16 @@ class Checker:
         self.sightings = [Sighting(each.scope, each.path, each.choices, each.is_after_retry) for each in run.effects]
         for index, ending in enumerate(run.endings):
             # Changed code can throw a stored failure before it asks for anything that would reveal the change.
-            may_have_left_history = ending.status == "dead" and REFUSALS.get(self.twist) == LEFT_HISTORY
+            may_have_left_history = ending.status == "dead" and self.twist in CHANGES
             if ending.path is not None and not may_have_left_history:
                 self.sightings.append(Sighting("", ending.path, ending.choices, is_after_retry=index > 0))
 
     def violations(self) -> Iterator[str]:
         try:
-            for index, ending in enumerate(self.run.endings):
-                was_rolled_back = index > 0 and self.twist == Twist.DEPLOYMENT
-                yield from self.wrong_ending(ending, None if was_rolled_back else REFUSALS.get(self.twist))
+            if "stuck" in self.run.outcomes and self.twist not in CHANGES:
+                yield "the job was stuck, although both versions run the same workflow"
+            for ending in self.run.endings:
+                yield from self.wrong_ending(ending, REFUSALS.get(self.twist))
             yield from self.misplaced_effects()
             yield from self.changed_paths()
             yield from self.changed_patch()
@@ -198,9 +201,9 @@ class Checker:
 
     def changed_patch(self) -> Iterator[str]:
         """A job that has never run the old code takes the new branch."""
-        if self.twist == Twist.PATCHED and self.run.program.old_attempts == 0:
+        if self.twist == Twist.PATCHED and not self.run.has_run_old_code:
             if any("old" in each.choices.values() for each in self.sightings):
-                yield "`patched` was false in a job that began after the deployment"
+                yield "`patched` was false in a job that has run only the new version"
 
     def unretried_failure(self) -> Iterator[str]:
         """Rule 2: a manual retry tries a step again if its failure was the last thing that the handler received."""
@@ -256,8 +259,10 @@ class Checker:
         # A refusal ends an attempt at once, and the failure that made the job dead may have cancelled the step.
         if following is not None and following.is_after_retry != run.is_after_retry:
             return self.cancels or self.twist in REFUSALS
-        # The backoff of a step inside this one suspends the job, even if that step has lost a race.
-        return any(inner["verdicts"] != ["ok"] for inner in self.steps_inside(run.step).values())
+        # The backoff of a step inside this one suspends the job, even if that step has lost a race. So does a step that
+        # is left to the next attempt.
+        has_continued = "continued" in self.run.outcomes
+        return any(has_continued or inner["verdicts"] != ["ok"] for inner in self.steps_inside(run.step).values())
 
     def steps_inside(self, name: str) -> dict[str, dict]:
         node = self.nodes[name]

@@ -1,7 +1,8 @@
-"""A daemon and the workers, in a project of their own."""
+"""Two daemons that serve different versions of the handlers, and the workers, in projects of their own."""
 
 import json
 import pathlib
+import re
 import shutil
 import sys
 import tempfile
@@ -11,6 +12,7 @@ import urllib.request
 
 from check import MAX_ATTEMPTS
 from effects import MAX_FAILURES
+from generate import MAX_TRANSFER
 from support.daemon import Daemon
 from support.ports import free_port
 from support.process import Process
@@ -45,6 +47,7 @@ SANDBOXED = """
 http = ["{effects}"]
 enqueue = ["child"]
 reuse = {reuse}
+max_transfer = "{max_transfer}B"
 """
 
 # Each target gets a copy of its language's handler, because the name of the file is the job type.
@@ -84,43 +87,61 @@ class Cluster:
     def __init__(self, options, effects: str):
         self.sdk = options.sdk.resolve()
         self.home = pathlib.Path(tempfile.mkdtemp(prefix="jobq-replay-"))
-        self.write_project(options.targets, effects, options.reuse)
-        self.daemon = Daemon(options.jobq, self.home, {"JOBQ_QUEUE__DATABASE": options.database}, free_port())
-        # This compiles the handlers, so that a restart is quick.
-        checked = self.daemon.run("check")
-        assert checked.returncode == 0, checked.stdout + checked.stderr
+        self.daemons = [self.add_daemon(version, options, effects) for version in ("old", "new")]
+        self.daemon = self.daemons[0]
+        self.write_workers(options.targets)
 
         environment = {"JOBQ_URL": self.daemon.url, "PYTHONPATH": str(self.sdk / "python/sdk")}
         self.workers = {name: Worker(name, self.home, environment) for name in options.targets if name in WORKERS}
-        self.processes = [self.daemon, *self.workers.values()]
+        self.processes = [*self.daemons, *self.workers.values()]
         for process in self.processes:
             process.launch()
 
-    def write_project(self, targets: list[str], effects: str, reuse: bool) -> None:
-        for name in ("plugins", "external", "node_modules"):
-            (self.home / name).mkdir()
-        (self.home / "node_modules/jobq-sdk").symlink_to(self.sdk / "js/sdk")
-        shutil.copy(HANDLERS / "child.js", self.home / "plugins")
+    def add_daemon(self, version: str, options, effects: str) -> Daemon:
+        project = self.home / version
+        (project / "plugins").mkdir(parents=True)
+        shutil.copy(HANDLERS / "child.js", project / "plugins")
         settings = SETTINGS
-        for target in targets:
-            source, copy = FILES[target]
-            shutil.copy(HANDLERS / source, self.home / copy)
+        for target in options.targets:
             if target not in WORKERS:
-                settings += SANDBOXED.format(type=target, effects=effects, reuse=json.dumps(reuse))
-        (self.home / "jobq.toml").write_text(settings)
+                source, copy = FILES[target]
+                code = re.sub("VERSION = (null|None)", f"VERSION = '{version}'", (HANDLERS / source).read_text())
+                (project / copy).write_text(code)
+                reuse = json.dumps(options.reuse)
+                settings += SANDBOXED.format(type=target, effects=effects, reuse=reuse, max_transfer=MAX_TRANSFER)
+        (project / "jobq.toml").write_text(settings)
+
+        database = options.database if "://" in options.database else str(self.home / options.database)
+        environment = {"JOBQ_QUEUE__DATABASE": database, "JOBQ_PLUGINS__CACHE_DIR": str(self.home / "cache")}
+        daemon = Daemon(options.jobq, project, environment, free_port())
+        # This compiles the handlers, so that a restart is quick.
+        checked = daemon.run("check")
+        assert checked.returncode == 0, checked.stdout + checked.stderr
+        return daemon
+
+    def write_workers(self, targets: list[str]) -> None:
+        for name in ("external", "node_modules"):
+            (self.home / name).mkdir()
+        (self.home / "jobq.toml").write_text(SETTINGS)
+        (self.home / "node_modules/jobq-sdk").symlink_to(self.sdk / "js/sdk")
+        for target in targets:
+            if target in WORKERS:
+                source, copy = FILES[target]
+                shutil.copy(HANDLERS / source, self.home / copy)
 
     def keep_running(self) -> None:
-        self.daemon.check()
+        for daemon in self.daemons:
+            daemon.check()
         for worker in self.workers.values():
             worker.keep_running()
 
-    def request(self, path: str, body: dict | None = None, key: str | None = None) -> dict:
+    def request(self, path: str, body: dict | None = None, key: str | None = None, method: str | None = None) -> dict:
         """Repeats the request until the daemon is there to answer it."""
         headers = {"content-type": "application/json"}
         if key is not None:
             headers["idempotency-key"] = key
         data = None if body is None else json.dumps(body).encode()
-        request = urllib.request.Request(f"{self.daemon.url}/v1{path}", data, headers)
+        request = urllib.request.Request(f"{self.daemon.url}/v1{path}", data, headers, method=method)
         while True:
             try:
                 with urllib.request.urlopen(request) as response:

@@ -1,4 +1,4 @@
-"""The world outside jobq: a server on which steps have their side effects, and which says what code is deployed."""
+"""The world outside jobq: a server on which steps have their side effects, and which says what code is running."""
 
 import http.server
 import json
@@ -49,18 +49,25 @@ class World:
     # The numbers of the attempts that were told to exit. One whose handler has already thrown reports only that error.
     exits: list[int] = field(default_factory=list)
     was_retried: bool = False
-    was_rolled_back: bool = False
+    has_run_old_code: bool = False
     # When the handler last made a request.
     active_at: float = field(default_factory=time.monotonic)
 
-    def start(self) -> dict:
-        """Simulates the deployed code, and a value that the handler reads outside steps."""
+    def start(self, version: str | None) -> dict:
+        """Returns whether the handler takes the new side of a change.
+
+        In the sandbox, that depends on the `version` of its file. A daemon can't see the version of a worker, so chance
+        stands in for workers of both versions. It also decides a value that the handler reads outside steps.
+        """
         self.starts += 1
-        if self.program.twist == Twist.READ:
+        is_changed = version == "new"
+        if version is None or self.program.twist == Twist.READ:
             is_changed = random.random() < 0.5
-        else:
-            is_changed = self.starts > self.program.old_attempts and not self.was_rolled_back
+        self.has_run_old_code |= not is_changed
         return {"start": self.starts, "is_changed": is_changed}
+
+    def padding(self, step: str) -> bytes:
+        return b" " * dict(nodes_by_name(self.program.workflow))[step]["bytes"]
 
     def effect(self, step: str, **report) -> str:
         verdicts = dict(nodes_by_name(self.program.workflow))[step]["verdicts"]
@@ -68,7 +75,7 @@ class World:
         verdict = verdicts[min(number, len(verdicts)) - 1]
         outcome = f"{verdict} {step} #{number}"
         self.effects.append(Effect(step, outcome, is_after_retry=self.was_retried, time=time.monotonic(), **report))
-        may_exit = len(self.exits) < MAX_EXITS and report["attempt"] < MAX_FAILURES and not self.was_rolled_back
+        may_exit = len(self.exits) < MAX_EXITS and report["attempt"] < MAX_FAILURES
         if may_exit and random.random() < CRASH_RATE:
             self.exits.append(report["attempt"])
             return "crash"
@@ -99,7 +106,7 @@ class EffectServer(http.server.ThreadingHTTPServer):
             return time.sleep(random.choice([0, 0.02, 0.2]))
         with self.lock:
             if action == "start":
-                return world.start()
+                return world.start(**arguments)
             self.effect_count += 1
             return world.effect(**arguments)
 
@@ -111,6 +118,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         request = json.loads(self.rfile.read(int(self.headers["content-length"])))
         body = json.dumps(self.server.answer(**request)).encode()
+        if request["action"] == "effect":
+            body += self.server.worlds[request["number"]].padding(request["arguments"]["step"])
         self.send_response(200)
         self.send_header("content-length", str(len(body)))
         self.end_headers()

@@ -3,7 +3,8 @@
 A workflow is a tree of JSON objects. Each has a `kind` and a unique `name`, and these fields:
 
     step       verdicts: what happens in each of its runs, where the last one repeats; tries, which may be null;
-               is_once; ms: how long its work takes; body: the steps inside it, which run before its own work, or null
+               is_once; ms: how long its work takes; bytes: how much it downloads;
+               body: the steps inside it, which run before its own work, or null
     sleep      ms
     signal     sent_after_ms and timeout_ms, either of which may be null
     children   dies: for each child, whether it dies
@@ -30,6 +31,10 @@ DAY_MS = 86_400_000
 
 MAX_DEPTH = 3
 
+# The limits of an attempt, which a long workflow exceeds. Each of its steps stays far below half of them.
+TIMEOUT_MS = 12_000
+MAX_TRANSFER = 4_000_000
+
 # The fields that hold a single node.
 NODE_FIELDS = ("body", "catch", "old", "new")
 
@@ -38,9 +43,9 @@ class Twist(enum.StrEnum):
     """An unusual feature of a workflow. A workflow has at most one twist, so that an error has only one explanation."""
 
     NONE = "none"
-    # A redeployment replaces a part, and asks `patched` whether to use the new one.
+    # The new version replaces a part, and asks `patched` whether to use the new one.
     PATCHED = "patched"
-    # A redeployment simply replaces a part, against rule 1.
+    # The new version simply replaces a part, against rule 1.
     DEPLOYMENT = "deployment"
     # A part depends on a value that is read outside steps and keeps changing, against rule 1.
     READ = "read"
@@ -59,8 +64,8 @@ CHANGES = (Twist.PATCHED, Twist.DEPLOYMENT, Twist.READ)
 class Program:
     workflow: dict
     twist: Twist
-    # How many attempts run the old code, if there is a redeployment.
-    old_attempts: int
+    # The job's own timeout, if it is meant to exceed that.
+    timeout_ms: int | None
 
 
 @dataclass(frozen=True)
@@ -93,7 +98,18 @@ class Generator:
         if self.chance(0.1):
             # Nothing is pending after the first step, so this pause keeps the rules.
             parts[:1] = [self.plain_step(["ok"]), self.pause(parts[0])]
-        return Program(workflow, twist, old_attempts=self.random.choice([0, 1, 1, 1, 2, 2]))
+
+        limit = self.random.choices([None, "transfer", "time"], weights=[80, 15, 5])[0]
+        if limit is not None:
+            parts.insert(self.random.randint(0, len(parts)), self.long_loop(limit))
+        return Program(workflow, twist, timeout_ms=TIMEOUT_MS if limit == "time" else None)
+
+    def long_loop(self, limit: str) -> dict:
+        """Returns healthy steps that together use more than an attempt has of this limit."""
+        if limit == "time":
+            return self.named("loop", times=20, body=self.plain_step(["ok"]) | {"ms": TIMEOUT_MS // 18})
+        body = self.plain_step(["ok"]) | {"ms": 0, "bytes": MAX_TRANSFER // 5}
+        return self.named("loop", times=6, body=body)
 
     def add_twist(self, workflow: dict, twist: Twist) -> None:
         is_at_top = twist == Twist.UNAWAITED or self.chance(0.3)
@@ -141,7 +157,7 @@ class Generator:
 
     def plain_step(self, verdicts: list[str], tries: int | None = None) -> dict:
         ms = self.random.choice([0, 0, 20, 150])
-        return self.named("step", verdicts=verdicts, tries=tries, is_once=False, ms=ms, body=None)
+        return self.named("step", verdicts=verdicts, tries=tries, is_once=False, ms=ms, bytes=0, body=None)
 
     def setbacks(self) -> list[str]:
         """Returns verdicts after which a step is tried again, if it has tries left."""

@@ -117,7 +117,7 @@ fn an_error_in_the_callback_of_a_kept_connection_or_timer_fails_the_job_that_use
     let id = served.project.enqueue("a", r#"{"action": "fail_in_message"}"#, &[]);
     eventually("the listener", || served.project.jobq(&["logs", &id]).stdout.contains("listening").then_some(()));
     echo.publish();
-    assert!(served.project.await_death(&id).contains("boom"));
+    assert!(served.project.await_status(&id, "failed")["error"].as_str().unwrap().contains("boom"));
 }
 
 #[test]

@@ -75,13 +75,15 @@ fn a_compiled_handler_always_gets_a_fresh_instance() {
 
 #[test]
 fn a_deployment_reuses_instances_only_if_it_asks_and_only_within_a_version() {
-    let served = start("reuse = true");
+    let served = start("reuse = true\nmax_attempts = 2");
     let counter = json!({ "language": "js", "source": "let jobs = 0\nexport const handle = () => ++jobs" });
-    served.deploy("acme.a", &counter);
+    served.deploy("acme.a", &with(counter.clone(), "settings", json!({ "max_attempts": 2 })));
     assert_eq!([served.result("acme.a"), served.result("acme.a")], ["1", "1"]);
 
     for settings in [json!({ "reuse": true }), json!({ "reuse": true, "keep_steps": false })] {
-        served.deploy("acme.a", &with(counter.clone(), "settings", settings));
+        let mut deployment = with(counter.clone(), "settings", settings);
+        deployment["settings"]["max_attempts"] = 2.into();
+        served.deploy("acme.a", &deployment);
         assert_eq!([served.result("acme.a"), served.result("acme.a")], ["1", "2"]);
     }
 }

@@ -9,7 +9,6 @@ use jobq_harness::eventually;
 use serde_json::{Value, json};
 
 use crate::project::TestProject;
-use crate::scripts::support::DEFAULTS;
 use crate::scripts::{compile_engine, python};
 use crate::server::client::Served;
 
@@ -18,8 +17,10 @@ pub(super) const JAVASCRIPT: &str = include_str!("handler.js");
 pub(super) const DATA: &str = "dirs = [{ host = 'data', guest = '/data', write = true }]";
 
 /// Returns the project's settings. `settings` continue the table `[jobs.a]`.
+///
+/// A job with only one attempt never starts warm, so each has a second one, which comes too late for any test.
 pub(super) fn settings(settings: &str) -> String {
-    format!("{DEFAULTS}reuse = true\n[jobs.a]\n{settings}\n")
+    format!("[defaults]\nmax_attempts = 2\nbackoff = {{ base = '1h' }}\nreuse = true\n[jobs.a]\n{settings}\n")
 }
 
 pub(super) fn javascript(settings: &str) -> Served {

@@ -2,6 +2,9 @@
 
 import { SignalTimeout, StepFailed, fatal, retryAfter, snooze } from 'jobq-sdk'
 
+// In the sandbox, each daemon's copy of this file says `old` or `new`.
+const VERSION = null
+
 /** Returns a function that runs at most `slots` tasks at once, as p-limit does. */
 function limiter(slots) {
   const waiting = []
@@ -42,7 +45,7 @@ export async function handle({ world, workflow, effects, delay_ms }, ctx) {
     return response.json()
   }
 
-  const { start, is_changed } = await ask('start')
+  const { start, is_changed } = await ask('start', { version: VERSION })
   const choices = {}
 
   // A scope is the handler, or a step that has a body.

@@ -10,6 +10,9 @@ from dataclasses import dataclass, field
 
 import jobq
 
+# In the sandbox, each daemon's copy of this file says `old` or `new`.
+VERSION = None
+
 
 @dataclass
 class Scope:
@@ -48,7 +51,7 @@ class Run:
 
     async def to_end(self) -> dict:
         """Returns the path and the choices."""
-        self.world = await self.ask("start")
+        self.world = await self.ask("start", version=VERSION)
         handler = Scope("")
         try:
             await self.run(self.payload["workflow"], "", handler)
