@@ -113,7 +113,7 @@ function ofSettings(problems: SettingsProblem[]): Symptom[] {
 /** Causes come before their effects, because the first of equally severe symptoms becomes the alert. */
 function ofType(row: TypeRow, observed: Observed): Symptom[] {
   const { status, now } = observed;
-  const checks = [unserved, mixedVersions, died, failing, delayed];
+  const checks = [unserved, mixedVersions, died, stuck, failing, delayed];
   const symptoms = [...paused(row.type, row, status, now), ...checks.flatMap((check) => check(row, observed))];
   return symptoms.map((symptom) => ({ href: typeHref(row.type), ...symptom }));
 }
@@ -159,6 +159,12 @@ function died({ type }: TypeRow, { dead, now }: Observed): Symptom[] {
     href: jobsHref({ type, status: ['dead'] }),
     group: groups.length === 1 ? latest : undefined,
   }];
+}
+
+function stuck({ type, stuck }: TypeRow): Symptom[] {
+  if (stuck === 0) return [];
+  const text = `${plural(stuck, 'job')} stuck on code that doesn't fit the history`;
+  return [{ severity: 'warn', text, href: jobsHref({ type, status: ['failed'], waiting: 'stuck' }) }];
 }
 
 function failing(row: TypeRow): Symptom[] {

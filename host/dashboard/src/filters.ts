@@ -33,7 +33,7 @@ const TEXT_NAMES = Object.keys(LABELS) as TextName[];
 export const STATUSES: JobStatus[] = ['pending', 'running', 'failed', 'completed', 'dead', 'cancelled'];
 export const WAITING_STATUSES: JobStatus[] = ['pending', 'failed'];
 export const ENDED_STATUSES: JobStatus[] = ['completed', 'dead', 'cancelled'];
-export const WAITING = ['due', 'scheduled', 'blocked', 'suspended'];
+export const WAITING = ['due', 'scheduled', 'blocked', 'suspended', 'stuck'];
 
 export const NO_FILTERS = { ...Object.fromEntries(TEXT_NAMES.map((name) => [name, ''])), status: [], tag: [] } as unknown as Filters;
 
@@ -65,7 +65,7 @@ function withFilter(filters: Filters, name: string, value: string): Filters {
 
 /** Lists show `scheduled` in place of a status, so it is accepted as one. */
 function withStatus(filters: Filters, value: string): Filters {
-  if (WAITING.includes(value)) return { ...filters, status: ['pending'], waiting: value };
+  if (WAITING.includes(value)) return { ...filters, status: [value === 'stuck' ? 'failed' : 'pending'], waiting: value };
   const asked = value.split(',');
   const unknown = asked.find((name) => !STATUSES.some((status) => status === name));
   if (unknown !== undefined) throw new FilterError(`\`${unknown}\` is not a status`, `use one or more of: ${STATUSES.join(', ')}`);

@@ -48,7 +48,7 @@ export interface components {
             worker: string | null;
         };
         /** @enum {string} */
-        AttemptOutcome: "completed" | "failed" | "trapped" | "timed_out" | "out_of_fuel" | "out_of_memory" | "cancelled" | "lost" | "snoozed" | "requeued";
+        AttemptOutcome: "completed" | "failed" | "trapped" | "timed_out" | "out_of_fuel" | "out_of_memory" | "cancelled" | "lost" | "snoozed" | "requeued" | "continued" | "stuck";
         /** @description A job that a step waits for or has waited for. */
         AwaitedJob: {
             /** @description The first line of its error, unless it has completed. */
@@ -638,7 +638,7 @@ export interface components {
              */
             poll_in_ms: number | null;
             /**
-             * @description Whether the job was suspended, which ends the attempt as snoozed. If so, stop working on the job and don't
+             * @description Whether the job was suspended, which ends the attempt as snoozed or continued. If so, stop working on the job and don't
              *     report a result.
              */
             suspended: boolean;
@@ -933,7 +933,8 @@ export interface components {
             until: string | null;
             /**
              * @description Only pending or failed jobs that are waiting for a worker (`due`), their scheduled time (`scheduled`), their
-             *     parents (`blocked`), or a signal, other jobs or a sleep in their handler (`suspended`).
+             *     parents (`blocked`), a signal, other jobs or a sleep in their handler (`suspended`), or code that fits their
+             *     history (`stuck`).
              * @default null
              */
             waiting: string | null;
@@ -1029,7 +1030,7 @@ export interface components {
             next: string | null;
             /**
              * Format: uint
-             * @description The number of jobs that this request scanned; 0 if the filter only uses status and type.
+             * @description The number of jobs that this request scanned; 0 if the filter only uses status and type, or the token is limited.
              */
             searched: number;
             /** @description How far the search got before it timed out, as a value of the sort column; otherwise `null`. */
@@ -1764,6 +1765,11 @@ export interface components {
              * @description The number of running jobs.
              */
             running: number;
+            /**
+             * Format: uint64
+             * @description How many of the failed jobs have a history that doesn't fit the code that last ran them.
+             */
+            stuck: number;
             /** @description The job type. */
             type: string;
             /** @description Why its due jobs aren't being run; `null` if they are, or if none is due. */
@@ -1822,6 +1828,11 @@ export interface components {
              * @description The number of jobs that the rate limit allows to start now.
              */
             starts_left: number | null;
+            /**
+             * Format: uint64
+             * @description How many of the failed jobs have a history that doesn't fit the code that last ran them.
+             */
+            stuck: number;
             /** @description The name of the job type. */
             type: string;
             /** @description Why its due jobs aren't being run; `null` if they are, or if none is due. */
@@ -1875,7 +1886,7 @@ export interface components {
             until: components["schemas"]["Instant"] | null;
         };
         /** @enum {string} */
-        WaitingFor: "due" | "scheduled" | "blocked" | "suspended";
+        WaitingFor: "due" | "scheduled" | "blocked" | "suspended" | "stuck";
         /** @description An explanation of why a job isn't running. */
         Why: {
             /** @description The job's id. */
@@ -2067,6 +2078,11 @@ export interface components {
              * @default []
              */
             reached: string[];
+            /**
+             * @description Whether the worker was stopping when a step or wait last ended. If so, no step begins. Defaults to `false`.
+             * @default false
+             */
+            stopping: boolean;
         };
         /** @description Why a step failed. */
         WorkStepFailure: {
@@ -2120,6 +2136,12 @@ export interface components {
         };
         /** @description One or more waits. The handler continues when the first is over. */
         WorkWaits: {
+            /**
+             * @description Whether one of the waits is for a signal, and began after the handler had enqueued a job outside every step. If
+             *     so, the job is dead instead of being suspended. Defaults to `false`.
+             * @default false
+             */
+            follows_enqueue: boolean;
             /** @description The `lease` of the claimed job. */
             lease: components["schemas"]["WorkLease"];
             /**
@@ -2132,6 +2154,11 @@ export interface components {
              * @default []
              */
             reached: string[];
+            /**
+             * @description The same value as for `/v1/work/step/begin`. Defaults to `false`.
+             * @default false
+             */
+            stopping: boolean;
             /** @description The waits, with distinct names and at most 10,000 ids in all. */
             waits: components["schemas"]["WorkWait"][];
         };

@@ -49,13 +49,18 @@ export function timelineOf(job: JobDetails, now: number): { rows: Row[]; axis: A
   };
 }
 
+/** Whether the run after one that has `ended` like this belongs to the same attempt. */
+export function isResumed(ended: Run['ended'] | undefined): boolean {
+  return ended?.outcome === 'snoozed' || ended?.outcome === 'continued' || ended?.outcome === 'stuck';
+}
+
 function attemptRows(job: JobDetails, runs: Run[], now: number): AttemptRow[] {
   const rows: AttemptRow[] = [];
   for (const run of runs) {
     const { start, end } = run;
     const snoozes = run.ended?.outcome === 'snoozed' && !run.isSuspension ? 1 : 0;
     const previous = rows.at(-1);
-    if (previous?.last.ended?.outcome === 'snoozed' && previous.last.attempt === run.attempt) {
+    if (previous && isResumed(previous.last.ended) && previous.last.attempt === run.attempt) {
       previous.runs.push(run);
       previous.last = run;
       previous.end = end;

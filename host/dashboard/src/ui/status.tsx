@@ -23,10 +23,11 @@ export const TONES: Record<JobStatus, Tone> = {
   cancelled: 'quiet',
 };
 
-const WAITING_ICONS = { due: 'pending', scheduled: 'scheduled', blocked: 'blocked', suspended: 'paused' } as const;
+const WAITING_ICONS = { due: 'pending', scheduled: 'scheduled', blocked: 'blocked', suspended: 'paused', stuck: 'blocked' } as const;
 
-/** With `waiting`, a pending job is shown as due, scheduled, blocked or suspended. */
+/** With `waiting`, a pending job is shown as due, scheduled, blocked or suspended, and a failed one as stuck. */
 export function Status({ status, waiting }: { status: JobStatus; waiting?: JobSummary['waiting'] }) {
+  if (waiting === 'stuck') return <State icon={WAITING_ICONS.stuck} tone={TONES.failed} text={waiting} />;
   if (status === 'pending' && waiting) return <State icon={WAITING_ICONS[waiting]} tone="quiet" text={waiting} />;
   return <State icon={status} tone={TONES[status]} text={status} />;
 }

@@ -20,7 +20,7 @@ export function Facts({ job }: { job: JobDetails }) {
         <Fact name="Priority">{job.priority}</Fact>
         <Fact name="Attempts">
           {count(job.attempts)}
-          {job.max_attempts !== null && ` of ${job.max_attempts}`}
+          {job.max_attempts !== null && ` (limit ${job.max_attempts})`}
         </Fact>
         {job.timeout_ms !== null && <Fact name="Timeout">{duration(job.timeout_ms)}</Fact>}
         {job.unique_key && (

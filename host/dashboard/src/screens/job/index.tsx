@@ -7,6 +7,7 @@ import { capitalize, duration, localTime, workerName } from '../../format';
 import { RUNNING_MS, STALE_MS } from '../../repeat';
 import { useResource } from '../../resource';
 import { timesOf } from '../../timeline/runs';
+import { isResumed } from '../../timeline/rows';
 import { CopyButton } from '../../ui/copy';
 import { Loaded } from '../../ui/loaded';
 import { Prose } from '../../ui/problem';
@@ -91,7 +92,7 @@ function Summary({ job }: { job: JobDetails }) {
     return <p class="summary">{message ? <Prose text={`${capitalize(message)}.`} /> : '\u00a0'}</p>;
   }
   if (status === 'running') {
-    const verb = job.attempts_log.at(-1)?.outcome === 'snoozed' ? 'resumed' : 'started';
+    const verb = isResumed(job.attempts_log.at(-1)) ? 'resumed' : 'started';
     return (
       <p class="summary">
         Attempt {job.attempts + 1} {verb} {job.started_at && <When at={job.started_at} />}

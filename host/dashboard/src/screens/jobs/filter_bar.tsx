@@ -64,7 +64,7 @@ export function FilterBar({ filters }: { filters: Filters }) {
       {(onlyWaiting || filters.waiting) && (
         <div class="segments" role="group" aria-label="Waiting">
           {['', ...WAITING].map((waiting) => (
-            <button key={waiting} type="button" aria-pressed={waiting === filters.waiting} onClick={() => apply({ waiting })}>
+            <button key={waiting} type="button" aria-pressed={waiting === filters.waiting} onClick={() => apply(waiting === 'stuck' ? { waiting, status: ['failed'] } : { waiting })}>
               {capitalize(waiting || 'any')}
             </button>
           ))}

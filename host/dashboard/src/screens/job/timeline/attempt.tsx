@@ -20,6 +20,8 @@ const LOOKS: Record<AttemptOutcome | 'running' | 'waiting' | 'dead', Look> = {
   lost: WARNING,
   cancelled: CANCELLED,
   snoozed: SCHEDULED,
+  continued: SCHEDULED,
+  stuck: WARNING,
   requeued: { icon: 'failed', tone: 'quiet' },
 };
 
