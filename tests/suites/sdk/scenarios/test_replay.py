@@ -1,6 +1,8 @@
-"""A replay retraces its history, or fails before it runs a new step. It gets what was stored, as the first run does."""
+"""A replay retraces its history, or stops before it runs a new step. It gets what was stored, as the first run does."""
 
 from typing import Any
+
+from tests.daemon import wait_until
 
 from .adapter import Language
 from .proxy import Exchange
@@ -20,6 +22,12 @@ class PythonReplay(Scenario):
         self.daemon.client.send_signal(id, "go")
         return id
 
+    def stuck(self, id: str) -> str:
+        """Waits until a job is stuck, and returns its error."""
+        sql = "SELECT attempt.error FROM jobs__attempts AS attempt JOIN jobs USING (seq) WHERE id = ? AND outcome = ?"
+        wait_until(f"job {id} is stuck", lambda: bool(self.query(sql, id, "stuck")))
+        return str(self.query(sql, id, "stuck")[0][0])
+
     def test_a_failure_is_the_same_in_the_first_run_and_in_a_replay(self) -> None:
         self.start_worker()
         id = self.add(["try", [step("card", DECLINE, tries=1)], [step("invoice")]], ["note", "caught"], FAIL_ONCE)
@@ -37,22 +45,23 @@ class PythonReplay(Scenario):
     def test_a_job_that_skips_its_approval_stops_until_the_old_code_is_back(self) -> None:
         approval: list[Any] = ["if_open", "rolled back", [GO], [["until", "deployed", [GO]]]]
         id = self.deploy_while_waiting(approval, ["catch_all", [step("pay")]])
-        self.assertRegex(self.error(id), f"{LEFT_HISTORY}.*`go`")
-        self.assertEqual((self.outcomes(id), self.runs(id)), (["snoozed", "failed", "failed"], {}))
+        self.assertRegex(self.stuck(id), f"{LEFT_HISTORY}.*`go`")
+        self.assertEqual(self.notes("pay", id), [])
 
         self.adapter.open("rolled back")
-        self.daemon.client.retry(id)
         self.result(id)
-        self.assertEqual(self.runs(id), {"pay": 1})
+        self.assertEqual((set(self.outcomes(id)), self.runs(id)), ({"snoozed", "stuck", "completed"}, {"pay": 1}))
 
     def test_a_renamed_step_does_not_run_again(self) -> None:
         id = self.deploy_while_waiting(["if_open", "deployed", [step("charge-card")], [step("charge")]], GO)
-        self.assertRegex(self.error(id), f"{LEFT_HISTORY}.*`charge`")
+        self.assertRegex(self.stuck(id), f"{LEFT_HISTORY}.*`charge`")
+        self.daemon.client.cancel(id)
         self.assertEqual(self.runs(id), {"charge": 1})
 
     def test_a_job_does_not_complete_because_a_value_outside_steps_has_changed(self) -> None:
         id = self.deploy_while_waiting(["until", "deployed", [step("charge"), GO, step("ship")]])
-        self.assertIn(LEFT_HISTORY, self.error(id))
+        self.assertIn(LEFT_HISTORY, self.stuck(id))
+        self.daemon.client.cancel(id)
 
     def test_a_patch_changes_only_the_jobs_that_have_not_passed_it(self) -> None:
         patched: list[Any] = ["patched", "v2", [step("new")], [step("old")]]
