@@ -105,11 +105,7 @@ fn suspension_stops_everything_and_loses_nothing() {
 
     served.root().expect(200, "PUT", "/v1/tenants/acme", &json!({ "suspended": true }));
     acme.expect(200, "POST", &format!("/v1/jobs/{cancelled}/cancel"), &json!({}));
-    served
-        .project
-        .sql()
-        .execute(&format!("UPDATE jobs SET scheduled_at = created_at WHERE id = '{waiting}'"), [])
-        .unwrap();
+    served.project.execute(&format!("UPDATE jobs SET scheduled_at = created_at WHERE id = '{waiting}'"));
     for caller in [&acme, &served.root()] {
         for (method, path, body) in [
             ("POST", "/v1/jobs", json!({ "type": "acme.a" })),

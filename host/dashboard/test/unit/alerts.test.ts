@@ -10,7 +10,7 @@ const MINUTE = 60_000;
 const daemon = { worker: 'web-1', pid: 1, started_at: ago(1e8), seen_at: ago(500), slots: 8, busy: 2, paused_at: null, settings_problems: [] };
 const status = { pending: 0, failed: 0, paused: [], daemons: [daemon] } as unknown as Status;
 const type = (rest: Partial<TypeRow> = {}) =>
-  ({ type: 'webhook', pending: 3, failed: 0, dead: 1, running: 0, max_running: null, error_rate: 0, digest: 'aa', ...rest }) as TypeRow;
+  ({ type: 'webhook', pending: 3, failed: 0, stuck: 0, dead: 1, running: 0, max_running: null, error_rate: 0, digest: 'aa', ...rest }) as TypeRow;
 const plugin = (rest: Partial<Plugin>) => ({ type: 'webhook', state: 'serving', digest: 'aa', versions: [], ...rest }) as Plugin;
 const group = (ms: number) => ({ type: 'webhook', error: 'refused', count: 14, last_at: ago(ms) }) as DeadGroup;
 const schedule = (statuses: string[], rest: Partial<ScheduleRow> = {}) =>
@@ -97,6 +97,12 @@ test('a pause says when it began and ends', () => {
   const pause = { type: 'webhook', paused_at: ago(180 * MINUTE), resume_at: ago(-30 * MINUTE), reason: 'OPS-1' };
   expect(found({ status: { ...status, paused: [pause] }, types: [type({ pause, oldest_due: ago(9 * MINUTE) })] })).toMatchObject([
     { text: 'Paused 3h ago, resumes in 30m, 3 jobs waiting', detail: 'OPS-1', also: [] },
+  ]);
+});
+
+test('stuck jobs are reported with a link to them', () => {
+  expect(found({ types: [type({ stuck: 2 })] })).toMatchObject([
+    { text: "2 jobs stuck on code that doesn't fit the history", href: '#/jobs?status=failed&type=webhook&waiting=stuck' },
   ]);
 });
 

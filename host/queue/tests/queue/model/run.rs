@@ -10,7 +10,7 @@ use jobq_queue::policy::wait::Candidate;
 use jobq_queue::{
     AttemptFailure, AttemptWrite, Cancelled, Cascade, Claimed, Claims, Dependency, Digest, DropSteps, Edit, Edited,
     Filter, Group, HookAdvance, HookState, Id, Job, JobRef, JobType, Key, KeyedResponse, ManualClock, NamedWait,
-    NewJob, OnDuplicate, PauseScope, Payload, Progress, Receipt, Recipient, RequestKey, Retention, Retried,
+    NewJob, OnDuplicate, Outcome, PauseScope, Payload, Progress, Receipt, Recipient, RequestKey, Retention, Retried,
     ScheduleSpec, Signal, Status, StepBegin, StepFail, StepFinish, StepWait, StepWrite, Store, StoreError, Tags, Tick,
     Ticked, Timestamp, TypeLimits, WaitCondition, WaitReply, Want, WriteContext,
 };
@@ -302,6 +302,10 @@ impl Run {
                 let written = store.complete(Receipt { drops_steps, ..end }, "done".into(), follow_ups.clone()).await;
                 let Some(written) = self.noted(unless_cycle(written)?) else { return Ok(Fact::Nothing) };
                 written == AttemptWrite::Done
+            }
+            // Only a job with a history can be stuck.
+            Work::Fail { outcome: Outcome::Stuck, .. } if store.steps(&job.id).await?.is_empty() => {
+                return Ok(Fact::Nothing);
             }
             Work::Fail { outcome, next, holds_group } => {
                 let end = Receipt { group_hold: holds_group.then_some(GROUP_HOLD), ..end };
