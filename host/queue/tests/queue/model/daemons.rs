@@ -148,7 +148,7 @@ impl Daemons {
             ensure!(until <= now || until > now.after(settings.lease()), "I3: {id} lost a valid lease");
 
             let section = settings.section(&old.job_type);
-            let is_last = old.attempts + 1 >= old.max_attempts.unwrap_or(section.max_attempts);
+            let is_last = old.attempts + 1 >= old.max_attempts.unwrap_or(section.max_attempts) + old.forgiven;
             let is_dead = is_last || section.is_dead_if_lost;
             let status = new.status;
             let expected = if is_dead { Status::Dead } else { Status::Failed };

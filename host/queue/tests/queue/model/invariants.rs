@@ -60,6 +60,8 @@ struct Known {
     has_completed: bool,
     was_retried: bool,
     is_cancelled_by_hand: bool,
+    /// Whether the job was cancelled only because a job that awaited it was.
+    is_cancelled_with_waiter: bool,
     /// The earliest time from which the job's start deadline may count.
     ready_at: Option<Timestamp>,
     /// The leases whose attempt has ended.
@@ -124,6 +126,9 @@ impl Oracle {
             self.known.entry(job.id.clone()).or_insert_with(|| Known { ready_at: Some(now), ..Known::default() });
         }
         self.release_former_waiters(&before);
+        if matches!(fact, Fact::Retried { .. }) {
+            self.allow_revival_of_awaited();
+        }
         self.check_keys(fact, &before, now)?;
         self.check_fact(fact, &before, now)?;
         self.check_revivals(fact)?;
@@ -243,6 +248,7 @@ impl Oracle {
                     let known = self.known.get_mut(id).unwrap();
                     let old = find(before, id).unwrap();
                     known.is_cancelled_by_hand = true;
+                    known.is_cancelled_with_waiter = !ids.contains(id);
                     known.ended.extend((old.status == Status::Running).then_some(old.lease));
                 }
             }
@@ -304,6 +310,20 @@ impl Oracle {
         let other = before.iter().find(|old| !all.contains(&old.id) && self.job(&old.id) != Some(old));
         ensure!(other.is_none(), "I25: cancelling {ids:?} changed {other:?}");
         Ok(all)
+    }
+
+    /// Lets each job that was cancelled with a waiter return, if a retry has brought back its creator or a waiter.
+    fn allow_revival_of_awaited(&mut self) {
+        for child in &self.jobs {
+            let needs_child = |job: &Job| {
+                child.enqueued_by.as_ref() == Some(&job.id) || self.known[&job.id].waits.awaited.contains(&child.id)
+            };
+            let is_needed = self.jobs.iter().any(|job| !job.status.is_terminal() && needs_child(job));
+            let known = self.known.get_mut(&child.id).unwrap();
+            if is_needed && known.is_cancelled_with_waiter {
+                known.is_cancelled_by_hand = false;
+            }
+        }
     }
 
     /// Returns whether the creator of `child` was cancelled while waiting for it, and no other job still waits for it.
