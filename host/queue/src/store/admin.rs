@@ -48,7 +48,7 @@ pub trait Admin: Send + Sync + 'static {
     ///
     /// `steps` are deleted in the same transaction.
     /// A failed step, or a wait that found a job dead or cancelled, may be
-    /// [reopened](crate::policy::rerun::is_reopened).
+    /// [reopened](crate::policy::rerun::reopened).
     async fn retry(&self, context: &WriteContext, id: &Id, steps: DropSteps) -> Result<Retried, StoreError>;
 
     /// Like [`retry`](Self::retry), for several jobs in one transaction. If `ids` has both a parent and its child, the
