@@ -7,7 +7,7 @@ pub(crate) const CONTRACT: &str = "0.1.1";
 
 wasmtime::component::bindgen!({
     path: "wit",
-    world: "job-handler",
+    world: "reusable-job-handler",
     imports: {
         "jobq:handler/queue": async | trappable,
         "jobq:handler/http.send": async | trappable,

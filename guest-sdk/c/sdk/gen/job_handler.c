@@ -58,6 +58,9 @@ extern void __wasm_import_jobq_handler_http_send(uint8_t *, size_t, uint8_t *, s
 __attribute__((__import_module__("jobq:handler/tls@0.1.1"), __import_name__("start")))
 extern void __wasm_import_jobq_handler_tls_start(int32_t, uint8_t *, size_t, int32_t, int32_t, uint8_t *, size_t, int32_t, uint8_t *, size_t, uint8_t *);
 
+__attribute__((__import_module__("jobq:handler/tls@0.1.1"), __import_name__("system-roots")))
+extern void __wasm_import_jobq_handler_tls_system_roots(uint8_t *);
+
 // Imported Functions from `jobq:handler/workflow@0.1.1`
 
 __attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("begin")))
@@ -310,6 +313,25 @@ void jobq_handler_tls_result_void_tls_error_free(jobq_handler_tls_result_void_tl
   if (!ptr->is_err) {
   } else {
     jobq_handler_tls_tls_error_free(&ptr->val.err);
+  }
+}
+
+void job_handler_list_list_u8_free(job_handler_list_list_u8_t *ptr) {
+  size_t list_len = ptr->len;
+  if (list_len > 0) {
+    job_handler_list_u8_t *list_ptr = ptr->ptr;
+    for (size_t i = 0; i < list_len; i++) {
+      job_handler_list_u8_free(&list_ptr[i]);
+    }
+    free(list_ptr);
+  }
+}
+
+void jobq_handler_tls_result_list_list_u8_string_free(jobq_handler_tls_result_list_list_u8_string_t *ptr) {
+  if (!ptr->is_err) {
+    job_handler_list_list_u8_free(&ptr->val.ok);
+  } else {
+    job_handler_string_free(&ptr->val.err);
   }
 }
 
@@ -917,6 +939,33 @@ bool jobq_handler_tls_start(jobq_handler_tls_connection_t *connection, jobq_hand
     }
   }
   if (!result.is_err) {
+    return 1;
+  } else {
+    *err = result.val.err;
+    return 0;
+  }
+}
+
+bool jobq_handler_tls_system_roots(job_handler_list_list_u8_t *ret, job_handler_string_t *err) {
+  __attribute__((__aligned__(sizeof(void*))))
+  uint8_t ret_area[(3*sizeof(void*))];
+  uint8_t *ptr = (uint8_t *) &ret_area;
+  __wasm_import_jobq_handler_tls_system_roots(ptr);
+  jobq_handler_tls_result_list_list_u8_string_t result;
+  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
+    case 0: {
+      result.is_err = false;
+      result.val.ok = (job_handler_list_list_u8_t) { (job_handler_list_u8_t*)(*((uint8_t **) (ptr + sizeof(void*)))), (*((size_t*) (ptr + (2*sizeof(void*))))) };
+      break;
+    }
+    case 1: {
+      result.is_err = true;
+      result.val.err = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + sizeof(void*)))), (*((size_t*) (ptr + (2*sizeof(void*))))) };
+      break;
+    }
+  }
+  if (!result.is_err) {
+    *ret = result.val.ok;
     return 1;
   } else {
     *err = result.val.err;

@@ -197,6 +197,19 @@ typedef struct {
 } jobq_handler_tls_result_void_tls_error_t;
 
 typedef struct {
+  job_handler_list_u8_t *ptr;
+  size_t len;
+} job_handler_list_list_u8_t;
+
+typedef struct {
+  bool is_err;
+  union {
+    job_handler_list_list_u8_t ok;
+    job_handler_string_t err;
+  } val;
+} jobq_handler_tls_result_list_list_u8_string_t;
+
+typedef struct {
   bool is_some;
   uint16_t val;
 } job_handler_option_u16_t;
@@ -459,6 +472,9 @@ extern bool jobq_handler_http_send(jobq_handler_http_request_t *request, jobq_ha
 // The connection of a `/tls` grant is encrypted from the start. For it, the first call only checks that the server
 // was verified as `server-name`, and that its certificate is also trusted by `trusted-roots`.
 extern bool jobq_handler_tls_start(jobq_handler_tls_connection_t *connection, jobq_handler_tls_options_t *options, jobq_handler_tls_tls_error_t *err);
+// Returns the certificates of the authorities that the host trusts, as DER, for a guest that encrypts its own
+// connections. Fails if the host can't read its certificate store.
+extern bool jobq_handler_tls_system_roots(job_handler_list_list_u8_t *ret, job_handler_string_t *err);
 
 // Imported Functions from `jobq:handler/workflow@0.1.1`
 // Begins a try of a step, or returns the step's outcome. `parent` is the running step that contains it, if any.
@@ -547,6 +563,10 @@ void jobq_handler_tls_options_free(jobq_handler_tls_options_t *ptr);
 void jobq_handler_tls_tls_error_free(jobq_handler_tls_tls_error_t *ptr);
 
 void jobq_handler_tls_result_void_tls_error_free(jobq_handler_tls_result_void_tls_error_t *ptr);
+
+void job_handler_list_list_u8_free(job_handler_list_list_u8_t *ptr);
+
+void jobq_handler_tls_result_list_list_u8_string_free(jobq_handler_tls_result_list_list_u8_string_t *ptr);
 
 void job_handler_option_u16_free(job_handler_option_u16_t *ptr);
 

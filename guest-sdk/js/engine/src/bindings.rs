@@ -6,12 +6,12 @@ wit_bindgen::generate!({
         package jobq:javascript;
 
         world javascript {
-            import jobq:engine/reuse;
             import jobq:engine/source;
             import jobq:engine/trace;
             import jobq:handler/context@0.1.1;
             import jobq:handler/log@0.1.1;
             import jobq:handler/queue@0.1.1;
+            import jobq:handler/reuse@0.1.1;
             import jobq:handler/tls@0.1.1;
             import jobq:handler/workflow@0.1.1;
 

@@ -42,7 +42,7 @@ pub struct Call {
     /// How to run the guest if it is a program. Other guests fail if this has any [settings](Command::program_setting).
     pub command: Arc<Command>,
     /// Which other attempts may use the same instance. `None` gives the attempt an instance of its own, and so does any
-    /// plugin that isn't a script.
+    /// plugin that isn't [reusable](crate::Plugin::is_reusable).
     pub reuse: Option<Reuse>,
 }
 

@@ -55,8 +55,8 @@ pub(crate) struct Host {
     pub(crate) config: BTreeMap<String, String>,
     pub(crate) memory: Memory,
     pub(crate) script_source: Source,
-    /// The `handle` function of a script, once its engine has been instantiated.
-    pub(crate) script_handler: Option<handler::Guest>,
+    /// The `handle` function, once a handler has been instantiated.
+    pub(crate) handler: Option<handler::Guest>,
     /// The number of host calls since memory was last measured.
     pub(super) unmeasured_calls: usize,
     /// The number of handles that the last measurement of memory found.
@@ -84,7 +84,7 @@ pub(crate) struct Attempt {
     pub(super) is_warm: bool,
     /// Whether the instance may serve another attempt.
     pub(crate) is_reusable: bool,
-    /// Why the engine has asked for its instance to be discarded, if it has.
+    /// Why the guest has asked for its instance to be discarded, if it has.
     pub(crate) retirement: Option<Discard>,
     pub(super) ticks: Ticks,
     /// Why the guest must end, once a check of its limits in `checkpoint.rs` has failed. Every later check fails for
@@ -124,7 +124,7 @@ impl Host {
             config: BTreeMap::new(),
             memory,
             script_source: Source::default(),
-            script_handler: None,
+            handler: None,
             unmeasured_calls: 0,
             measured_handles: 0,
         }

@@ -7,13 +7,11 @@ use wasmtime::component::{HasSelf, Linker};
 
 use crate::attempt::state::Host;
 use crate::attempt::trace::Sample;
-use crate::reuse::discard::Discard;
 use crate::script::bindings::MAX_FRAMES;
-use crate::script::bindings::jobq::engine::{certificates, reuse, scratch, source, trace};
+use crate::script::bindings::jobq::engine::{certificates, scratch, source, trace};
 
 pub(super) fn add_to_linker(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
     certificates::add_to_linker::<_, HasSelf<Host>>(linker, |host| host)?;
-    reuse::add_to_linker::<_, HasSelf<Host>>(linker, |host| host)?;
     scratch::add_to_linker::<_, HasSelf<Host>>(linker, |host| host)?;
     source::add_to_linker::<_, HasSelf<Host>>(linker, |host| host)?;
     trace::add_to_linker::<_, HasSelf<Host>>(linker, |host| host)
@@ -23,22 +21,6 @@ impl certificates::Host for Host {
     fn peer(&mut self, local_port: u16, remote_address: String, remote_port: u16) -> Option<Vec<u8>> {
         let remote = SocketAddr::new(remote_address.parse().ok()?, remote_port);
         self.sockets().peer_certificate(local_port, remote)
-    }
-}
-
-impl reuse::Host for Host {
-    fn is_enabled(&mut self) -> bool {
-        self.attempt.is_reusable
-    }
-
-    fn retire(&mut self, reason: reuse::Reason) {
-        self.attempt.retirement = Some(match reason {
-            reuse::Reason::Connection => Discard::Connection,
-            reuse::Reason::ExitHook => Discard::ExitHook,
-            reuse::Reason::LateError => Discard::LateError,
-            reuse::Reason::OpenFile => Discard::OpenFile,
-            reuse::Reason::OpenWait => Discard::OpenWait,
-        });
     }
 }
 

@@ -25,7 +25,7 @@ use wasmtime_wasi::p2::bindings::filesystem::{preopens, types as filesystem};
 
 use self::files::descriptor::HasFiles;
 use crate::attempt::state::Host;
-use crate::bindings::JobHandler;
+use crate::bindings::ReusableJobHandler;
 use crate::bindings::jobq::handler::types;
 
 /// Builds the linker for components. This takes a quarter of a millisecond, so it is done once per engine.
@@ -46,7 +46,7 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     config::add_to_linker(&mut linker)?;
     logging::add_to_linker(&mut linker)?;
     engine::add_to_linker(&mut linker)?;
-    JobHandler::add_to_linker::<_, HasSelf<Host>>(&mut linker, |host| host)?;
+    ReusableJobHandler::add_to_linker::<_, HasSelf<Host>>(&mut linker, |host| host)?;
     Ok(linker)
 }
 

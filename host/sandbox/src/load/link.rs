@@ -17,7 +17,7 @@ use super::plugin::{Entry, Linked, Plugin};
 use super::unknown_imports::trap_in_component;
 use crate::attempt::debug_info::DebugInfo;
 use crate::attempt::state::Host;
-use crate::bindings::JobHandlerPre;
+use crate::bindings::ReusableJobHandlerPre;
 use crate::bindings::jobq::handler::types::{Job, JobError};
 use crate::engine::Sandbox;
 use crate::imports::preview1::PREVIEW1;
@@ -131,7 +131,7 @@ fn entry(linked: InstancePre<Host>, exports: Vec<String>) -> Result<Entry, LoadE
 
 fn handler_entry(linked: InstancePre<Host>, interface: &str) -> wasmtime::Result<Entry> {
     check_type::<(Job,), (Result<String, JobError>,)>(&linked, interface, "handle")?;
-    JobHandlerPre::new(linked).map(Entry::Handler)
+    ReusableJobHandlerPre::new(linked).map(Entry::Handler)
 }
 
 fn http_entry(linked: InstancePre<Host>, interface: &str) -> wasmtime::Result<Entry> {

@@ -16,12 +16,16 @@ use crate::attempt::debug_info::DebugInfo;
 use crate::attempt::outcome::GuestReturn;
 use crate::attempt::request;
 use crate::attempt::state::Host;
-use crate::bindings::JobHandlerPre;
+use crate::bindings::ReusableJobHandlerPre;
+use crate::bindings::exports::jobq::handler::handler;
 use crate::bindings::jobq::handler::types::Job;
 use crate::grants::Grants;
 use crate::limits::Metering;
 use crate::script::language::Language;
 use crate::script::restore::{Note, Script};
+
+/// The start of the name of the import by which a handler declares itself reusable.
+const REUSE_INTERFACE: &str = "jobq:handler/reuse@";
 
 /// A handler or program that can run. Cheap to clone.
 #[derive(Clone)]
@@ -50,7 +54,7 @@ pub(crate) struct Linked {
 
 /// A linked guest that is ready to be instantiated. The variant decides which of its exports is called.
 pub(crate) enum Entry {
-    Handler(JobHandlerPre<Host>),
+    Handler(ReusableJobHandlerPre<Host>),
     /// A handler that is a script.
     Script(Box<Script>),
     Http(ProxyPre<Host>),
@@ -93,6 +97,16 @@ impl Plugin {
             Entry::Handler(_) | Entry::Script(_) => Kind::Handler,
             Entry::Http(_) => Kind::Http,
             Entry::Program(_) | Entry::CoreProgram(_) => Kind::Program,
+        }
+    }
+
+    /// Returns whether one instance can serve several attempts. A script's can, and so can that of a handler that
+    /// imports `jobq:handler/reuse`.
+    pub fn is_reusable(&self) -> bool {
+        match self.0.entry {
+            Entry::Script(_) => true,
+            Entry::Handler(_) => self.imports().iter().any(|name| name.starts_with(REUSE_INTERFACE)),
+            Entry::Http(_) | Entry::Program(_) | Entry::CoreProgram(_) => false,
         }
     }
 
@@ -167,21 +181,24 @@ impl Plugin {
         &self.0.slots
     }
 
-    /// Runs guest code: its start functions, then its entry point.
+    /// Runs guest code: its start functions, unless the store holds a warm instance, and then its entry point.
     pub(crate) async fn enter(
         &self,
         store: &mut Store<Host>,
         call: Call,
         grants: &Grants,
     ) -> wasmtime::Result<GuestReturn> {
+        if let Some(warm) = store.data_mut().handler.take() {
+            return handle(warm, store, call).await;
+        }
         match &self.0.entry {
             Entry::Handler(handler) => {
                 let instance = handler.instantiate_async(&mut *store).await?;
-                instance.jobq_handler_handler().call_handle(store, &Job::from(call)).await.map(GuestReturn::Handler)
+                handle(instance.jobq_handler_handler().clone(), store, call).await
             }
             Entry::Script(script) => {
-                let handler = script.handler(store, grants).await?;
-                handler.call_handle(store, &Job::from(call)).await.map(GuestReturn::Handler)
+                let instance = script.instantiate(store, grants).await?;
+                handle(instance.jobq_handler_handler().clone(), store, call).await
             }
             Entry::Http(handler) => Box::pin(request::send(handler, store, call)).await.map(GuestReturn::Http),
             Entry::Program(program) => {
@@ -196,6 +213,13 @@ impl Plugin {
             }
         }
     }
+}
+
+/// Calls a handler, and leaves it in the store for a later attempt.
+async fn handle(handler: handler::Guest, store: &mut Store<Host>, call: Call) -> wasmtime::Result<GuestReturn> {
+    let returned = handler.call_handle(&mut *store, &Job::from(call)).await?;
+    store.data_mut().handler = Some(handler);
+    Ok(GuestReturn::Handler(returned))
 }
 
 fn interfaces(component: &Component) -> Vec<Interface> {

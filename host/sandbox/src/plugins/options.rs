@@ -32,6 +32,12 @@ impl PluginOptions {
             None => TypeOptions::new(self.metering).source(file),
         }
     }
+
+    /// Returns the types whose settings name `file` as their plugin, sorted.
+    pub fn types_naming<'a>(&'a self, file: &'a str) -> impl Iterator<Item = &'a str> {
+        let types = self.types.iter().filter(move |(_, options)| options.file.as_deref() == Some(file));
+        types.map(|(name, _)| name.as_str())
+    }
 }
 
 /// What the settings say about the plugin of one type.

@@ -12,9 +12,11 @@ pub enum Discard {
     OpenFile,
     /// Its attempt left code waiting for a step or a wait that has lost a race.
     OpenWait,
+    /// A task, such as a goroutine, was still runnable when its handler returned.
+    RunningTask,
     /// Its attempt left something in `/tmp`.
     TmpFile,
-    /// The script's exit hooks have run.
+    /// The handler's exit hooks have run.
     ExitHook,
     /// Work that an earlier attempt had left running has failed.
     LateError,
@@ -36,11 +38,12 @@ pub enum Discard {
 
 impl Discard {
     /// Every reason.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::NotCompleted,
         Self::OpenRequest,
         Self::OpenFile,
         Self::OpenWait,
+        Self::RunningTask,
         Self::TmpFile,
         Self::ExitHook,
         Self::LateError,
@@ -60,6 +63,7 @@ impl Discard {
             Self::OpenRequest => "open_request",
             Self::OpenFile => "open_file",
             Self::OpenWait => "open_wait",
+            Self::RunningTask => "running_task",
             Self::TmpFile => "tmp_file",
             Self::ExitHook => "exit_hook",
             Self::LateError => "late_error",

@@ -36,8 +36,9 @@ pub(crate) struct Key {
 impl Key {
     /// Returns `None` if the attempt must have an instance of its own.
     pub(crate) fn of(plugin: &Plugin, call: &Call, limits: &Limits, grants: &Grants) -> Option<Self> {
-        // Only an engine keeps the work, the `ctx` and the environment of one attempt from reaching the next.
-        plugin.script()?;
+        if !plugin.is_reusable() {
+            return None;
+        }
         let reuse = call.reuse.clone()?;
         let job_type = call.job_type.clone();
         Some(Self { plugin: plugin.downgrade(), job_type, reuse, limits: limits.clone(), grants: grants.clone() })
@@ -55,7 +56,7 @@ impl PartialEq for Key {
     }
 }
 
-/// An instance of a script's engine, with its globals and connections.
+/// An instance of a handler, with its globals and connections.
 pub(crate) struct Instance {
     pub(crate) key: Key,
     pub(crate) store: Store<Host>,

@@ -12,8 +12,8 @@ wasmtime::component::bindgen!({
 pub(super) const LOAD_IMPORTS: [&str; 2] = ["jobq:engine/source", "jobq:engine/trace"];
 
 /// The interfaces of this package that the host provides.
-pub(crate) const IMPORTS: [&str; 5] =
-    ["jobq:engine/certificates", "jobq:engine/reuse", "jobq:engine/scratch", "jobq:engine/source", "jobq:engine/trace"];
+pub(crate) const IMPORTS: [&str; 4] =
+    ["jobq:engine/certificates", "jobq:engine/scratch", "jobq:engine/source", "jobq:engine/trace"];
 
 /// The most bytes of a `trace.report` that are kept.
 pub(crate) const MAX_FRAMES: usize = 4 << 10;

@@ -10,7 +10,7 @@ use super::language::Language;
 use super::restore::{Image, Runtime, Script};
 use super::sealed::{self, SealedHost};
 use super::source::Source;
-use crate::bindings::JobHandlerIndices;
+use crate::bindings::ReusableJobHandlerIndices;
 use crate::load::plugin::{Entry, Linked, Plugin};
 
 /// The engine of one language, which all of its scripts share.
@@ -30,7 +30,8 @@ impl ScriptEngine {
         let linked = entry.instance_pre().clone();
         let sealed = sealed::link(linked.component())?;
         let exports = Exports::of(&linked)?;
-        let runtime = Runtime { language, handler: Arc::new(JobHandlerIndices::new(&linked)?), linked, exports };
+        let runtime =
+            Runtime { language, handler: Arc::new(ReusableJobHandlerIndices::new(&linked)?), linked, exports };
         Ok(Self { handler, runtime, sealed, _code: code })
     }
 

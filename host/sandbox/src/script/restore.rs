@@ -13,8 +13,7 @@ use super::snapshot::Snapshot;
 use super::source::Source;
 use super::variables::Variables;
 use crate::attempt::state::Host;
-use crate::bindings::exports::jobq::handler::handler;
-use crate::bindings::{JobHandler, JobHandlerIndices};
+use crate::bindings::{ReusableJobHandler, ReusableJobHandlerIndices};
 use crate::grants::Grants;
 
 /// An engine that is linked for attempts. Cheap to clone.
@@ -22,7 +21,7 @@ use crate::grants::Grants;
 pub(super) struct Runtime {
     pub(super) language: &'static Language,
     pub(super) linked: InstancePre<Host>,
-    pub(super) handler: Arc<JobHandlerIndices>,
+    pub(super) handler: Arc<ReusableJobHandlerIndices>,
     pub(super) exports: Exports,
 }
 
@@ -85,18 +84,12 @@ impl Script {
         self.runtime.linked.component()
     }
 
-    /// Returns the script's `handle` function. Unless `store` is warm, this instantiates the engine in it.
-    pub(crate) async fn handler(&self, store: &mut Store<Host>, grants: &Grants) -> wasmtime::Result<handler::Guest> {
-        if let Some(handler) = &store.data().script_handler {
-            return Ok(handler.clone());
-        }
-        let handler = self.instantiate(store, grants).await?.jobq_handler_handler().clone();
-        store.data_mut().script_handler = Some(handler.clone());
-        Ok(handler)
-    }
-
     /// Creates an instance of the engine that handles jobs with this script.
-    async fn instantiate(&self, store: &mut Store<Host>, grants: &Grants) -> wasmtime::Result<JobHandler> {
+    pub(crate) async fn instantiate(
+        &self,
+        store: &mut Store<Host>,
+        grants: &Grants,
+    ) -> wasmtime::Result<ReusableJobHandler> {
         let Runtime { language, linked, handler, exports } = &self.runtime;
         store.data_mut().script_source = self.source.clone();
         let instance = linked.instantiate_async(&mut *store).await?;

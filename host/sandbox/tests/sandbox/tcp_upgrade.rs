@@ -9,7 +9,7 @@ use tokio::sync::mpsc::unbounded_channel;
 use tokio_rustls::TlsAcceptor;
 
 use super::http_send::resolves;
-use super::http_tls::{AUTHORITY, acceptor, issuer};
+use super::http_tls::{AUTHORITY, acceptor, authority, issuer};
 use super::server::{Server, until_closed};
 use super::support::MIB;
 use super::tcp::{LOCALHOST, echo, operating, results, secure};
@@ -141,6 +141,13 @@ async fn trusted_roots_replace_those_of_the_host_for_one_connection() {
 
     let to = at("localhost", &starttls(acceptor(&private, "other.test", false, &[]), "S").await);
     assert_failed(&upgrading(&to, json!({"roots": bundle}), &[&to]).await, "certificate", "another name");
+}
+
+#[test]
+async fn a_guest_can_read_the_authorities_that_the_host_trusts() {
+    let results = results(&operating(&json!([{"op": "roots"}]), &[])).await;
+    let roots: Vec<&str> = results[0].split(' ').collect();
+    assert!(roots.len() > 1 && roots.contains(&hex::encode(authority()).as_str()), "{} roots", roots.len());
 }
 
 #[test]

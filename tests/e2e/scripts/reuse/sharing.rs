@@ -63,17 +63,6 @@ fn a_granted_directory_that_is_replaced_is_opened_again() {
 }
 
 #[test]
-fn a_compiled_handler_always_gets_a_fresh_instance() {
-    let served = javascript("");
-    served.project.plugin("compiled", "echo");
-    served.project.await_plugin("compiled", "serving");
-    for _ in 0..2 {
-        let job = served.project.await_status(&served.project.enqueue("compiled", "{}", &[]), "completed");
-        assert_eq!(job["attempts_log"][0]["warm"], false);
-    }
-}
-
-#[test]
 fn a_deployment_reuses_instances_only_if_it_asks_and_only_within_a_version() {
     let served = start("reuse = true\nmax_attempts = 2");
     let counter = json!({ "language": "js", "source": "let jobs = 0\nexport const handle = () => ++jobs" });
@@ -91,7 +80,7 @@ fn a_deployment_reuses_instances_only_if_it_asks_and_only_within_a_version() {
 #[test]
 fn init_turns_reuse_on_only_in_an_existing_application() {
     let project = TestProject::new("");
-    for (dir, manifest) in [("empty", "README.md"), ("node", "package.json"), ("python", "pyproject.toml")] {
+    for (dir, manifest) in [("empty", "README.md"), ("node", "package.json"), ("rust", "Cargo.toml")] {
         fs::create_dir(project.path(dir)).unwrap();
         fs::write(project.path(dir).join(manifest), "").unwrap();
         assert_eq!(project.jobq(&["init", dir]).code, 0);

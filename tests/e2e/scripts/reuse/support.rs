@@ -1,4 +1,4 @@
-//! A daemon whose type `a` has `reuse = true`, and runs handler.js or handler.py.
+//! A daemon whose type `a` has `reuse = true`, and runs handler.js, handler.py or the guest `reusable`.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -31,6 +31,13 @@ pub(super) fn javascript(settings: &str) -> Served {
 pub(super) fn python(settings: &str) -> Served {
     python::compile_engine();
     start("a.py", include_str!("handler.py"), settings)
+}
+
+pub(super) fn component(type_settings: &str) -> Served {
+    let project = TestProject::new(&settings(type_settings));
+    fs::create_dir(project.path("data")).unwrap();
+    project.plugin("a", "reusable");
+    Served::start(project)
 }
 
 fn start(file: &str, source: &str, type_settings: &str) -> Served {

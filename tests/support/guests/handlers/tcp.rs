@@ -53,6 +53,8 @@ enum Operation {
         padding: usize,
         local_port: Option<u16>,
     },
+    /// The host's certificate authorities, in hexadecimal.
+    Roots,
     /// Makes the oldest connection the latest.
     Rotate,
     /// The number of bytes until the peer closes.
@@ -99,6 +101,10 @@ fn perform(operation: &Operation, open: &mut Vec<Connection>) -> Result<String, 
         Operation::Lookup { name } => {
             let found = lookup(name).map_err(named)?;
             return Ok(found.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "));
+        }
+        Operation::Roots => {
+            let hex = |der: &Vec<u8>| der.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
+            return Ok(tls::system_roots()?.iter().map(hex).collect::<Vec<_>>().join(" "));
         }
         Operation::Send { text } => send(latest(open)?, text.as_bytes())?,
         Operation::Flood { bytes } => {

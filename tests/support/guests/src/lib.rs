@@ -2,7 +2,7 @@
 
 wit_bindgen::generate!({
     path: "../../../wit",
-    world: "job-handler",
+    world: "reusable-job-handler",
     pub_export_macro: true,
     export_macro_name: "export_handler",
     default_bindings_module: "guests",
@@ -10,7 +10,7 @@ wit_bindgen::generate!({
 
 pub use exports::jobq::handler::handler::{Guest, Job};
 pub use jobq::handler::types::{DelayedRetry, JobError};
-pub use jobq::handler::{context, http, log, queue, tls, workflow};
+pub use jobq::handler::{context, http, log, queue, reuse, tls, workflow};
 
 /// Reads the payload; one that does not fit the guest is fatal.
 pub fn payload<'a, T: serde::Deserialize<'a>>(job: &'a Job) -> Result<T, JobError> {

@@ -2,7 +2,7 @@
 
 #[rquickjs::module(rename_types = "camelCase")]
 pub(super) mod functions {
-    use crate::bindings::jobq::engine::reuse::{self, Reason};
+    use crate::bindings::jobq::handler::reuse::{self, Reason};
 
     #[rquickjs::function]
     pub fn is_enabled() -> bool {

@@ -340,6 +340,14 @@ fn check_fit(name: &str, settings: &Settings, plugin: &Plugin, written: &Written
         findings.problems.push(written.problem(&["jobs", name, setting], message, "fails every attempt", "remove it"));
     }
 
+    // In `[defaults]` or a pattern, the setting is meant for the plugins that support it.
+    if options.reuse && !plugin.is_reusable() && written.has_key(name, "reuse") {
+        let message = format!("type `{name}` has `reuse`, but its plugin doesn't declare itself reusable");
+        let help = "remove it, or rebuild the handler with the SDK for Rust or Go, or for the world \
+                    `reusable-job-handler`";
+        findings.problems.push(written.problem(&["jobs", name, "reuse"], message, "has no effect", help));
+    }
+
     let elements = plugin.minimum_table();
     if elements > options.limits.max_table_elements as u64 {
         let message = format!("type `{name}` starts with a table that exceeds its limit");
@@ -420,7 +428,8 @@ fn check_directories(settings: &Settings, written: &Written, deployed: &BTreeSet
     let has_other_handlers = !deployed.is_empty() || job_types.has_ceilings() || job_types.external().next().is_some();
     if !plugins.is_dir() && !has_other_handlers {
         let message = format!("there is no plugin directory `{}`", plugins.display());
-        let help = "create it and add your plugins: NAME.js, NAME.ts, NAME.py or NAME.wasm serves the type NAME";
+        let help = "run `jobq plugin build` if your handlers are in jobs/, or create it and add your plugins: \
+                    NAME.js, NAME.ts, NAME.py or NAME.wasm serves the type NAME";
         findings.problems.push(written.problem(&["plugins", "dir"], message, "does not exist", help));
     }
 

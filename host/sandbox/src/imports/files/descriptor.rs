@@ -395,7 +395,8 @@ impl HostDescriptor for Files<'_> {
         let Descriptor::File(file) = self.inner.table.get(&fd)? else { return Err(ErrorCode::IsDirectory.into()) };
         let inner = Some(open_stream(file, offset)?);
         let position = self.gate.new_stream(fd.rep(), Direction::Read, Place::Offset(offset));
-        let reader = FileReader { file: file.clone(), position, threads: self.gate.threads.clone(), inner };
+        let _token = self.gate.reader_token(fd.rep());
+        let reader = FileReader { file: file.clone(), position, threads: self.gate.threads.clone(), inner, _token };
         Ok(self.inner.table.push::<DynInputStream>(Box::new(reader))?)
     }
 

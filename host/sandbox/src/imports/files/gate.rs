@@ -55,6 +55,8 @@ pub(crate) struct FileGate {
     budget: Option<Arc<WriteBudget>>,
     /// What the guest has open, by WASI 0.2 handle or preview 1 descriptor.
     open: BTreeMap<u32, OpenFile>,
+    /// Each stream that reads a file has a clone.
+    readers: Arc<()>,
     /// The attempt's `/tmp`, or `None` until the guest uses it.
     tmp: Option<TmpDir>,
 }
@@ -97,6 +99,7 @@ impl FileGate {
             granted: Vec::new(),
             budget: None,
             open: BTreeMap::new(),
+            readers: Arc::default(),
             tmp: None,
         }
     }
@@ -117,7 +120,14 @@ impl FileGate {
     pub(crate) fn has_open_file(&self) -> bool {
         // A stream can outlive its descriptor. One that writes has a meter, which refers to the budget.
         let has_writer = self.budget.as_ref().is_some_and(|budget| Arc::strong_count(budget) > 1);
-        has_writer || self.open.values().any(|file| !file.is_preopened && !file.is_device)
+        let has_reader = Arc::strong_count(&self.readers) > 1;
+        has_writer || has_reader || self.open.values().any(|file| !file.is_preopened && !file.is_device)
+    }
+
+    /// Returns a token for a stream that reads the file `handle`, which counts as open until the token is dropped. The
+    /// stream keeps the file's disk space in use, even after the file has been deleted.
+    pub(crate) fn reader_token(&self, handle: u32) -> Option<Arc<()>> {
+        if self.is_device(handle) { None } else { Some(Arc::clone(&self.readers)) }
     }
 
     /// Returns whether `/tmp` has no entry. A library may create the directory merely by looking for a file in it.

@@ -22,6 +22,8 @@ pub(super) struct FileReader {
     /// wasmtime-wasi's stream. It stays closed once it has reached the end of the file, but C libraries keep using it
     /// and expect to see what the file has gained. So it is dropped at the end, and opened again for the next read.
     pub(super) inner: Option<DynInputStream>,
+    /// See [`FileGate::reader_token`](super::gate::FileGate::reader_token).
+    pub(super) _token: Option<Arc<()>>,
 }
 
 impl FileReader {

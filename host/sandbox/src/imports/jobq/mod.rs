@@ -10,7 +10,9 @@ use crate::attempt::state::Host;
 use crate::bindings::jobq::handler::context::Host as Context;
 use crate::bindings::jobq::handler::log::{Host as Log, Level};
 use crate::bindings::jobq::handler::queue::{EnqueueError, Host as Queue, NewJob};
+use crate::bindings::jobq::handler::reuse::{Host as Reuse, Reason};
 use crate::bindings::jobq::handler::types::JobError;
+use crate::reuse::discard::Discard;
 use crate::services::follow_ups::{FollowUp, FollowUpError, Owner};
 
 impl Log for Host {
@@ -76,6 +78,24 @@ fn unix_millis(time: SystemTime) -> u64 {
 
 fn millis(duration: Duration) -> u64 {
     duration.as_millis().try_into().unwrap_or(u64::MAX)
+}
+
+impl Reuse for Host {
+    fn is_enabled(&mut self) -> wasmtime::Result<bool> {
+        Ok(self.attempt.is_reusable)
+    }
+
+    fn retire(&mut self, reason: Reason) -> wasmtime::Result<()> {
+        self.attempt.retirement = Some(match reason {
+            Reason::Connection => Discard::Connection,
+            Reason::ExitHook => Discard::ExitHook,
+            Reason::LateError => Discard::LateError,
+            Reason::OpenFile => Discard::OpenFile,
+            Reason::OpenWait => Discard::OpenWait,
+            Reason::RunningTask => Discard::RunningTask,
+        });
+        Ok(())
+    }
 }
 
 impl Queue for Host {

@@ -91,8 +91,17 @@ impl Network {
         tcp: TcpStream,
         end: Instant,
     ) -> Result<TlsStream<TcpStream>, TlsFailure> {
-        let configs = self.tls.get_or_try_init(|| tls::load(self.options.authorities.clone())).await;
-        let configs = configs.map_err(TlsFailure::Authorities)?;
+        let configs = self.tls_configs().await.map_err(TlsFailure::Authorities)?;
         tls::handshake(configs.of(protocol), Authorities::System, host, tcp, end).await
+    }
+
+    /// Returns the DER certificates of the authorities that [`secure`](Self::secure) trusts.
+    pub(super) async fn system_roots(&self) -> Result<Vec<Vec<u8>>, String> {
+        let configs = self.tls_configs().await?;
+        Ok(configs.roots.iter().map(|root| root.to_vec()).collect())
+    }
+
+    async fn tls_configs(&self) -> Result<&TlsConfigs, String> {
+        self.tls.get_or_try_init(|| tls::load(self.options.authorities.clone())).await
     }
 }

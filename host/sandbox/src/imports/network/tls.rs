@@ -27,6 +27,8 @@ pub(super) struct TlsConfigs {
     http: Arc<ClientConfig>,
     /// The configuration for TCP grants, which offers no protocol through ALPN.
     other: Arc<ClientConfig>,
+    /// The certificates of those authorities.
+    pub(super) roots: Vec<CertificateDer<'static>>,
 }
 
 /// The protocol that a TLS connection carries.
@@ -50,13 +52,13 @@ impl TlsConfigs {
 /// Loads the configurations. `more` are authorities to trust in addition to the system's.
 pub(super) async fn load(more: Vec<Vec<u8>>) -> Result<TlsConfigs, String> {
     let loading = tokio::task::spawn_blocking(move || {
-        let mut roots = roots()?;
-        roots.add_parsable_certificates(more.into_iter().map(CertificateDer::from));
-        let other = config(Arc::new(roots))?;
+        let mut roots = system_roots()?;
+        roots.extend(more.into_iter().map(CertificateDer::from));
+        let other = config(Arc::new(store_of(&roots)))?;
 
         let mut http = other.clone();
         http.alpn_protocols = vec![HTTP2.to_vec(), b"http/1.1".to_vec()];
-        Ok(TlsConfigs { http: Arc::new(http), other: Arc::new(other) })
+        Ok(TlsConfigs { http: Arc::new(http), other: Arc::new(other), roots })
     });
     loading.await.unwrap_or_else(|error| Err(error.to_string()))
 }
@@ -70,17 +72,22 @@ pub(super) fn config(roots: Arc<RootCertStore>) -> Result<ClientConfig, String> 
 
 /// Loads the system's certificate authorities. A system without any, such as an empty container, gets Mozilla's list
 /// instead.
-fn roots() -> Result<RootCertStore, String> {
-    let mut store = RootCertStore::empty();
-    store.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    if !store.is_empty() {
-        return Ok(store);
+fn system_roots() -> Result<Vec<CertificateDer<'static>>, String> {
+    let roots = rustls_native_certs::load_native_certs().certs;
+    if !store_of(&roots).is_empty() {
+        return Ok(roots);
     }
     if let Some(variable) = VARIABLES.into_iter().find(|variable| std::env::var_os(variable).is_some()) {
         return Err(format!("no certificate can be read from {variable}"));
     }
-    store.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
-    Ok(store)
+    Ok(webpki_root_certs::TLS_SERVER_ROOT_CERTS.to_vec())
+}
+
+/// Skips the certificates that can't be parsed.
+fn store_of(roots: &[CertificateDer<'_>]) -> RootCertStore {
+    let mut store = RootCertStore::empty();
+    store.add_parsable_certificates(roots.iter().cloned());
+    store
 }
 
 /// Who chose the certificate authorities of a connection, and so who can add a missing one.

@@ -26,6 +26,10 @@ impl tls::Host for crate::attempt::state::Host {
     async fn start(&mut self, ends: tls::Connection, options: Options) -> wasmtime::Result<Result<(), TlsError>> {
         Ok(self.sockets().start_tls(&ends, options).await)
     }
+
+    async fn system_roots(&mut self) -> wasmtime::Result<Result<Vec<Vec<u8>>, String>> {
+        Ok(self.sockets().gate.shared.network.system_roots().await)
+    }
 }
 
 impl Sockets<'_> {

@@ -9,24 +9,28 @@ use std::path::Path;
 use super::access::Access;
 use crate::guest_path::{is_in_any, relative};
 
-/// The directories of Linux and macOS in which runtimes and libraries look for optional files.
-const SYSTEM_DIRS: [&str; 12] = [
+/// The directories of Linux and macOS in which runtimes and libraries look for optional files, such as the socket
+/// of a local server.
+const SYSTEM_DIRS: [&str; 15] = [
     "/bin",
     "/dev",
     "/etc",
     "/lib",
     "/lib64",
     "/proc",
+    "/run",
     "/sbin",
     "/sys",
     "/usr",
+    "/var/run",
+    "/private/tmp",
     "/Library",
     "/Network/Library",
     "/System",
 ];
 
 /// The directories below [`SYSTEM_DIRS`] in which applications keep their own files.
-const APPLICATION_DIRS: [&str; 2] = ["/dev/shm", "/usr/src"];
+const APPLICATION_DIRS: [&str; 4] = ["/dev/shm", "/run/secrets", "/usr/src", "/var/run/secrets"];
 
 /// The directories that runtimes list, to find modules, certificates or their own descriptors.
 const SEARCHED_DIRS: [&str; 8] =
@@ -99,6 +103,8 @@ mod tests {
             (Access::Lookup, "/etc/mime.types"),
             (Access::Lookup, "/usr/share/mime/globs2"),
             (Access::Lookup, "/Library/Fonts"),
+            (Access::Lookup, "/var/run/postgresql"),
+            (Access::Lookup, "/private/tmp"),
             (Access::Lookup, "/opt/go/lib/time/zoneinfo.zip"),
             (Access::Lookup, "/home/ana/.aws/config"),
             (Access::Lookup, "/build/app/handler.py"),
@@ -119,6 +125,8 @@ mod tests {
             (Access::Lookup, "/data"),
             (Access::Lookup, "/srv/in/users.csv"),
             (Access::Lookup, "/library/a"),
+            (Access::Lookup, "/private/report.csv"),
+            (Access::Lookup, "/run/secrets/token"),
             (Access::Lookup, "/2026/report.csv"),
             (Access::Lookup, "/usr/src/app/uploads"),
             (Access::List, "/dev/shm/in"),
