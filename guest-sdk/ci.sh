@@ -5,16 +5,13 @@ set -euo pipefail
 cd "$(dirname "$0")"
 source ../tools/venv.sh
 
-scratch=$(mktemp -d)
-trap 'rm -rf "$scratch"' EXIT
-
-# The Go SDK is part of each project's module, so it has no go.mod of its own.
 test_go() (
   need_venv go "$(<go/tools.txt)"
-  cp -R go/sdk "$scratch/go"
-  cp go/template/go.mod.in "$scratch/go/go.mod"
-  cd "$scratch/go"
-  GOCACHE=$tools/cache "$tools/bin/go" test ./jobq/...
+  export GOCACHE=$tools/cache
+  cd go/sdk
+  test -z "$("$("$tools/bin/go" env GOROOT)/bin/gofmt" -l .. | tee /dev/stderr)"
+  "$tools/bin/go" vet ./...
+  "$tools/bin/go" test ./...
 )
 
 test_javascript() (

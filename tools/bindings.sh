@@ -5,10 +5,13 @@
 #   tools/bindings.sh --check   fails if they differ from the generator's output
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source tools/venv.sh
 export CARGO_TARGET_DIR=${JOBQ_CI_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/jobq-ci}/tools-target
 
 generate() {
   CARGO_PROFILE_DEV_DEBUG=0 cargo run --locked --quiet --manifest-path tools/bindings/Cargo.toml -- wit "$1"
+  need_venv go "$(<guest-sdk/go/tools.txt)"
+  "$("$tools/bin/go" env GOROOT)/bin/gofmt" -w "$1"/go/sdk/bindings/{jobq_*,wasi_*,wit_exports}
   rm -rf "$1/rust/sdk/wit"
   mkdir -p "$1/rust/sdk"
   cp -R wit "$1/rust/sdk/"

@@ -30,7 +30,7 @@ describe() {
       sources=(wit tools/bindings tools/bindings.sh)
       outputs=(
         guest-sdk/c/sdk/gen
-        guest-sdk/go/sdk/bindings/{jobq_*,wasi_*,wit_exports.go,build/component-type.section}
+        guest-sdk/go/sdk/bindings/{jobq_*,wasi_*,wit_exports,build/component-type.section}
         guest-sdk/rust/sdk/wit
       )
       rebuild=tools/bindings.sh

@@ -1,7 +1,7 @@
 //! bindings WIT_DIR GUEST_SDK_DIR
 //!
 //! Generates the SDKs' code for the world `job-handler`: bindings in C, bindings in Go, and for Go the
-//! `component-type` section by which jobq knows what a core module is made for. Go's world also has `wasi:http`.
+//! `component-type` section by which jobq knows what a core module is made for. Go's world also has parts of WASI.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,11 +16,16 @@ const WORLD: &str = "job-handler";
 /// The directory of the world for Go.
 const GO_WIT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/go-world");
 
-/// The module that wit-bindgen thinks Go code is in, and where its library comes from: both lie in the project itself.
-const GO_PATHS: [(&str, &str); 2] = [
-    ("\"wit_component/", "\"plugin.local/__ident__/bindings/"),
-    ("\"go.bytecodealliance.org/pkg/", "\"plugin.local/__ident__/bindings/"),
+/// What to replace in wit-bindgen's Go code. Its packages and its library are in the SDK, and `main` is the user's.
+const GO_EDITS: [(&str, &str); 4] = [
+    ("\"wit_component/", "\"plugin.local/jobq/bindings/"),
+    ("\"go.bytecodealliance.org/pkg/", "\"plugin.local/jobq/bindings/"),
+    ("\npackage main\n", "\npackage wit_exports\n"),
+    ("// Unused, but present to make the compiler happy\nfunc main() {}", ""),
 ];
+
+/// Hides a file from native builds of the user's module.
+const GO_CONSTRAINT: &str = "//go:build wasip1";
 
 fn main() -> Result<()> {
     let args: Vec<PathBuf> = std::env::args_os().skip(1).map(PathBuf::from).collect();
@@ -39,19 +44,27 @@ fn main() -> Result<()> {
     let (package, _) = resolve.push_path(GO_WIT)?;
     let world = resolve.select_world(&[package], Some(WORLD))?;
     let go = sdks.join("go/sdk/bindings");
-    // Not through `gofmt`: whether it is installed must not change what is written.
+    // tools/bindings.sh formats the files, with the pinned version of Go.
     let options = wit_bindgen_go::Opts { format: wit_bindgen_go::Format::False, ..Default::default() };
     for (name, content) in generate(options.build(), &resolve, world)?.iter() {
-        if name.ends_with(".go") {
-            let text = GO_PATHS
-                .iter()
-                .fold(std::str::from_utf8(content)?.to_owned(), |text, (from, to)| text.replace(from, to));
-            write(&go.join(name), text.as_bytes())?;
-        } else if name.ends_with(".s") {
-            write(&go.join(name), content)?;
+        if name.ends_with(".go") || name.ends_with(".s") {
+            let mut text = std::str::from_utf8(content)?.to_owned();
+            for (from, to) in GO_EDITS {
+                text = text.replace(from, to);
+            }
+            let name = if name == "wit_exports.go" { "wit_exports/wit_exports.go" } else { name };
+            write(&go.join(name), format!("{GO_CONSTRAINT}\n\n{}", group_imports(&text)).as_bytes())?;
         }
     }
     write(&go.join("build/component-type.section"), &section(&resolve, world)?)
+}
+
+/// Gives the SDK's imports their own group. gofmt sorts each group, and their paths differ in every user's module.
+fn group_imports(source: &str) -> String {
+    let Some((head, rest)) = source.split_once("import (") else { return source.to_owned() };
+    let Some((imports, tail)) = rest.split_once(')') else { return source.to_owned() };
+    let (own, standard): (Vec<&str>, Vec<&str>) = imports.lines().partition(|line| line.contains("plugin.local/"));
+    format!("{head}import (\n{}\n\n{}\n){tail}", standard.join("\n"), own.join("\n"))
 }
 
 fn generate(mut generator: Box<dyn WorldGenerator>, resolve: &Resolve, world: WorldId) -> Result<Files> {

@@ -1,11 +1,14 @@
-// Command build compiles the handler to a core module that jobq can load. Run it in the root of the project:
+// Command build compiles a handler to a core module that jobq can load. `jobq plugin build` runs it:
 //
-//	go run ./bindings/build OUT.wasm [flags of `go build`]
+//	go run ./jobq/bindings/build OUT.wasm PACKAGE_DIR WORK_DIR
+//
+// WORK_DIR holds the intermediate files of this handler. Flags for `go build`, such as -tags, go in GOFLAGS.
 package main
 
 import (
 	_ "embed"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,12 +17,8 @@ import (
 	"strings"
 )
 
-const (
-	modulePath  = "plugin.local/__ident__"
-	mainPackage = "./bindings"
-	// workDir holds intermediate files.
-	workDir = "build"
-)
+// bindingsPath is the import path of this command's parent directory.
+const bindingsPath = "plugin.local/jobq/bindings"
 
 // componentType describes the module's imports and exports. jobq needs it to turn the module into a component.
 //
@@ -27,53 +26,144 @@ const (
 var componentType []byte
 
 func main() {
-	if len(os.Args) < 2 {
-		fmt.Fprintln(os.Stderr, "usage: go run ./bindings/build OUT.wasm [flags of `go build`]")
+	if len(os.Args) != 4 {
+		fmt.Fprintln(os.Stderr, "usage: go run ./jobq/bindings/build OUT.wasm PACKAGE_DIR WORK_DIR")
 		os.Exit(2)
 	}
-	if err := build(os.Args[1], os.Args[2:]); err != nil {
+	if err := build(os.Args[1], os.Args[2], os.Args[3]); err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
 		os.Exit(1)
 	}
 }
 
-func build(output string, flags []string) error {
-	listed, err := runGo("list", flags, "-e", "-deps", mainPackage)
+func build(output, packageDir, workDir string) error {
+	workDir, err := filepath.Abs(workDir)
 	if err != nil {
 		return err
 	}
-	files, err := newOverlay(slices.Contains(strings.Fields(listed), "net/http"))
+	if err := os.MkdirAll(workDir, 0o755); err != nil {
+		return err
+	}
+	packageDir, err = filepath.Abs(packageDir)
 	if err != nil {
 		return err
 	}
-	overlay, err := files.write()
+	tools, err := findToolchain(workDir)
 	if err != nil {
 		return err
 	}
+	handler, err := tools.describe(packageDir)
+	if err != nil {
+		return err
+	}
+
+	files, err := standardLibraryChanges(filepath.Join(tools.root, "src"))
+	if err != nil {
+		return err
+	}
+	files[handler.entryFile()] = handler.entrySource()
+	overlayFile, err := files.write(workDir)
+	if err != nil {
+		return err
+	}
+
+	// Without paths and commits, the same sources always give the same module.
 	core := filepath.Join(workDir, "core.wasm")
-	_, err = runGo("build", flags, "-buildmode=c-shared", "-overlay", overlay, "-o", core, mainPackage)
-	if err != nil {
+	flags := []string{"-buildmode=c-shared", "-trimpath", "-buildvcs=false", "-overlay", overlayFile, "-o", core}
+	if _, err := tools.run("build", flags, packageDir); err != nil {
 		return err
 	}
 	return finish(core, output)
 }
 
-// runGo runs a subcommand of go for WebAssembly and returns its stdout.
-func runGo(subcommand string, flags []string, args ...string) (string, error) {
-	command := exec.Command("go", slices.Concat([]string{subcommand}, flags, args)...)
+// A toolchain is an installation of Go.
+type toolchain struct {
+	// root is its GOROOT.
+	root string
+}
+
+// findToolchain returns the one that `go` selects for the module.
+func findToolchain(workDir string) (toolchain, error) {
+	printed, err := exec.Command("go", "env", "GOROOT", "GOMODCACHE").Output()
+	if err != nil {
+		return toolchain{}, fmt.Errorf("`go env` failed: %w", err)
+	}
+	root, moduleCache, _ := strings.Cut(strings.TrimSpace(string(printed)), "\n")
+	if moduleCache == "" || !strings.HasPrefix(root, moduleCache+string(filepath.Separator)) {
+		return toolchain{root}, nil
+	}
+
+	// go.mod asks for a newer Go, which `go` has downloaded to its module cache. It allows no overlay under that path.
+	link := filepath.Join(workDir, "goroot")
+	if err := os.RemoveAll(link); err != nil {
+		return toolchain{}, err
+	}
+	return toolchain{link}, os.Symlink(root, link)
+}
+
+// run runs a subcommand of go on a package, for WebAssembly, and returns its stdout.
+func (tools toolchain) run(subcommand string, flags []string, packageDir string) ([]byte, error) {
+	arguments := slices.Concat([]string{subcommand}, flags, []string{packageDir})
+	command := exec.Command(filepath.Join(tools.root, "bin", "go"), arguments...)
 	// The newer implementation of encoding/json adds 1 MB. Later entries win, so the user's GOEXPERIMENT overrides this
 	// one.
-	command.Env = slices.Concat([]string{"GOEXPERIMENT=nojsonv2"}, os.Environ(), []string{"GOOS=wasip1", "GOARCH=wasm"})
+	defaults := []string{"GOEXPERIMENT=nojsonv2"}
+	required := []string{"GOOS=wasip1", "GOARCH=wasm", "GOROOT=" + tools.root, "GOTOOLCHAIN=local"}
+	command.Env = slices.Concat(defaults, os.Environ(), required)
 	command.Stderr = os.Stderr
 	stdout, err := command.Output()
 	if err != nil {
-		return "", fmt.Errorf("`go %s` failed: %w", subcommand, err)
+		return nil, fmt.Errorf("`go %s` failed: %w", subcommand, err)
 	}
-	return string(stdout), nil
+	return stdout, nil
 }
 
-// finish appends componentType to the module and replaces output atomically. It leaves core unchanged, because
-// `go build` reuses an output that looks up to date.
+// A mainPackage is a handler, as `go list` describes it.
+type mainPackage struct {
+	Name    string
+	Dir     string
+	GoFiles []string
+	Deps    []string
+}
+
+func (tools toolchain) describe(packageDir string) (mainPackage, error) {
+	var handler mainPackage
+	// With -e, errors in the sources are left to `go build`.
+	listed, err := tools.run("list", []string{"-e", "-json=Name,Dir,GoFiles,Deps"}, packageDir)
+	if err != nil {
+		return handler, err
+	}
+	if err := json.Unmarshal(listed, &handler); err != nil {
+		return handler, fmt.Errorf("failed to read the output of `go list`: %w", err)
+	}
+	if handler.Name != "main" || len(handler.GoFiles) == 0 {
+		return handler, fmt.Errorf("%s has no `package main` for GOOS=wasip1 in this module", packageDir)
+	}
+	return handler, nil
+}
+
+// entryFile returns the path of the file that the build adds to the package. Its name sorts last, so that its init
+// function is the last one to run.
+func (handler mainPackage) entryFile() string {
+	return filepath.Join(handler.Dir, slices.Max(handler.GoFiles)+".jobq.go")
+}
+
+// entrySource links the bindings, and hands them the main function, which Go doesn't call in a library.
+func (handler mainPackage) entrySource() string {
+	imports := fmt.Sprintf("import jobq_export %q\n", bindingsPath+"/export_jobq_handler_handler")
+	imports += fmt.Sprintf("import _ %q\n", bindingsPath+"/wit_exports")
+	// These packages are large, so only the handlers that need them link them.
+	if slices.Contains(handler.Deps, "net") {
+		imports += fmt.Sprintf("import _ %q\n", bindingsPath+"/sockets")
+	}
+	if slices.Contains(handler.Deps, "net/http") {
+		imports += fmt.Sprintf("import _ %q\n", bindingsPath+"/transport")
+	}
+	return "package main\n\n" + imports + "\nfunc init() { jobq_export.Start(main) }\n"
+}
+
+// finish writes the module to output, with componentType appended. It leaves core unchanged, because `go build` reuses
+// an output that looks up to date.
 func finish(core, output string) error {
 	module, err := os.ReadFile(core)
 	if err != nil {
@@ -83,9 +173,5 @@ func finish(core, output string) error {
 	module = append(module, customSection)
 	module = binary.AppendUvarint(module, uint64(len(componentType)))
 	module = append(module, componentType...)
-	finished := filepath.Join(workDir, "finished.wasm")
-	if err := os.WriteFile(finished, module, 0o644); err != nil {
-		return err
-	}
-	return os.Rename(finished, output)
+	return os.WriteFile(output, module, 0o644)
 }

@@ -1,13 +1,15 @@
+//go:build wasip1
+
 package export_jobq_handler_handler
 
 import (
 	"math"
 	"time"
 
-	"plugin.local/__ident__/bindings/hostcall"
-	host "plugin.local/__ident__/bindings/jobq_handler_context"
-	"plugin.local/__ident__/bindings/jobq_handler_log"
-	"plugin.local/__ident__/bindings/poller"
+	"plugin.local/jobq/bindings/hostcall"
+	host "plugin.local/jobq/bindings/jobq_handler_context"
+	"plugin.local/jobq/bindings/jobq_handler_log"
+	"plugin.local/jobq/bindings/poller"
 )
 
 // cancellationInterval is how often the host is asked whether the job was cancelled, once the handler watches its
@@ -38,12 +40,23 @@ func (attempt) Warn(message string) {
 	jobq_handler_log.Write(jobq_handler_log.Level_Warn, hostcall.Text(message))
 }
 
+// cancellationWatcher is the timer of the running attempt's next check, or nil.
+var cancellationWatcher *time.Timer
+
 // OnCancel polls, because the host can't notify a guest.
 func (a attempt) OnCancel(cancel func()) {
 	if host.IsCancelled() {
 		cancel()
 	} else {
-		time.AfterFunc(cancellationInterval, func() { a.OnCancel(cancel) })
+		cancellationWatcher = time.AfterFunc(cancellationInterval, func() { a.OnCancel(cancel) })
+	}
+}
+
+// stopWatching ends the checks of OnCancel. No goroutine may be runnable, because it could be the next check.
+func stopWatching() {
+	if cancellationWatcher != nil {
+		cancellationWatcher.Stop()
+		cancellationWatcher = nil
 	}
 }
 

@@ -1,82 +1,115 @@
-// Package export_jobq_handler_handler connects the handler to the host. The bindings call it.
+//go:build wasip1
+
+// Package export_jobq_handler_handler connects the handler to the host. The generated bindings call it.
 package export_jobq_handler_handler
 
 import (
 	"encoding/json"
-	"runtime"
-	"runtime/debug"
-	"strconv"
+	"os"
 	"time"
 	_ "time/tzdata" // Under WASI, Go finds the sandbox's time zones only through ZONEINFO, which handlers don't get.
 
-	"plugin.local/__ident__/bindings/hostcall"
-	_ "plugin.local/__ident__/bindings/hostlog"
-	"plugin.local/__ident__/bindings/jobq_handler_context"
-	"plugin.local/__ident__/bindings/jobq_handler_types"
-	"plugin.local/__ident__/bindings/poller"
-	. "plugin.local/__ident__/bindings/wit/types"
-	"plugin.local/__ident__/handler"
-	"plugin.local/__ident__/jobq"
+	"plugin.local/jobq"
+	"plugin.local/jobq/bindings/hostcall"
+	_ "plugin.local/jobq/bindings/hostlog"
+	"plugin.local/jobq/bindings/jobq_handler_context"
+	"plugin.local/jobq/bindings/jobq_handler_reuse"
+	"plugin.local/jobq/bindings/jobq_handler_types"
+	"plugin.local/jobq/bindings/poller"
+	"plugin.local/jobq/bindings/wasi_cli_environment"
+	. "plugin.local/jobq/bindings/wit/types"
 )
 
-// The collector is off while the host passes the job and takes the result; hostcall.Receive explains why. gcPercent is
-// the setting in between, which GOGC or the handler's init functions may have changed.
-var gcPercent = debug.SetGCPercent(-1)
+const traceVariable = "TRACEPARENT"
+
+// pendingMain is the handler's main function, until the first attempt has called it.
+var pendingMain func()
+
+// Start is called by the file that the build adds to the handler's package, once everything else is initialised.
+func Start(main func()) {
+	pendingMain = main
+	hostcall.SetFrozen(true)
+}
 
 // Handle runs one attempt.
 func Handle(job jobq_handler_types.Job) Result[string, jobq_handler_types.JobError] {
-	debug.SetGCPercent(gcPercent)
-	defer debug.SetGCPercent(-1)
+	// The host has passed the job, and will take the result. hostcall.Receive explains why nothing may run meanwhile.
+	hostcall.SetFrozen(false)
+	defer hostcall.SetFrozen(true)
 
+	prepareInstance()
 	result, err := run(job)
-	if err == nil {
-		return Ok[string, jobq_handler_types.JobError](hostcall.Text(result))
+	if err != nil {
+		return Err[string](jobError(jobq.AnswerOf(err)))
 	}
-	answer := jobq.AnswerOf(err)
-	answer.Message = hostcall.Text(answer.Message)
-	switch answer.Kind {
-	case jobq.KindRetryAfter:
-		delayed := jobq_handler_types.DelayedRetry{Message: answer.Message, AfterMs: milliseconds(answer.After)}
-		return Err[string](jobq_handler_types.MakeJobErrorRetryAfter(delayed))
-	case jobq.KindFatal:
-		return Err[string](jobq_handler_types.MakeJobErrorFatal(answer.Message))
-	case jobq.KindSnooze:
-		return Err[string](jobq_handler_types.MakeJobErrorSnooze(milliseconds(answer.After)))
-	default:
-		return Err[string](jobq_handler_types.MakeJobErrorRetry(answer.Message))
+	return Ok[string, jobq_handler_types.JobError](result)
+}
+
+// prepareInstance calls main in a fresh instance, and brings a reused one up to date.
+func prepareInstance() {
+	if main := pendingMain; main != nil {
+		pendingMain = nil
+		main()
+		return
 	}
+	renewTrace()
+	poller.Resume()
+}
+
+// renewTrace gives TRACEPARENT the value that it has in this attempt. Go reads the environment only when it starts.
+func renewTrace() {
+	for _, variable := range hostcall.Receive(wasi_cli_environment.GetEnvironment) {
+		if variable.F0 == traceVariable {
+			os.Setenv(traceVariable, variable.F1)
+			return
+		}
+	}
+	os.Unsetenv(traceVariable)
 }
 
 func run(job jobq_handler_types.Job) (string, error) {
-	var payload handler.Payload
-	if err := json.Unmarshal([]byte(job.Payload), &payload); err != nil {
-		return "", jobq.Fatal("bad payload: %v", err)
-	}
 	info := jobq.Job{ID: job.Id, JobType: job.JobType, Attempt: job.Attempt, MaxAttempts: job.MaxAttempts}
-	goroutines := runtime.NumGoroutine()
-	ctx := jobq.NewContext(info, attempt{})
-	result, err := handler.Handle(ctx, payload)
-	ctx.Settle()
+	host := &revocable{attempt{}}
+	ctx := jobq.NewContext(info, host)
+	written, err := jobq.Dispatch(ctx, json.RawMessage(job.Payload))
 	if err != nil {
+		// The host discards the instance, and its goroutines with it.
 		return "", err
 	}
-	text, err := json.Marshal(result)
-	if err != nil {
-		return "", jobq.Fatal("failed to write the result as JSON: %v", err)
+	result := hostcall.Text(string(written))
+	jobq_handler_context.Returned(result)
+
+	// The goroutines that the handler left behind finish their work, as they would in a server.
+	poller.Drain()
+	if !jobq_handler_reuse.IsEnabled() {
+		warnOfDroppedGoroutines()
+		return result, nil
 	}
-	jobq_handler_context.Returned(hostcall.Text(string(text)))
-	finishGoroutines(goroutines)
-	return string(text), nil
+
+	stopWatching()
+	host.revoke()
+	ctx.End()
+	// That has woken those that watch the context.
+	poller.Drain()
+	if ctx.HasOpenCalls() {
+		jobq_handler_reuse.Retire(jobq_handler_reuse.Reason_OpenWait)
+		warnOfDroppedGoroutines()
+	}
+	return result, nil
 }
 
-// finishGoroutines lets the goroutines that the handler left behind finish their work, as they would in a server. Those
-// that wait for a timer, a channel or a step may never end, so they are only reported.
-func finishGoroutines(before int) {
-	poller.Drain()
-	if left := runtime.NumGoroutine() - before; left > 0 {
-		attempt{}.Warn("the handler returned while " + strconv.Itoa(left) +
-			" of its goroutines waited for a timer, a channel or a step; " +
-			"they end with the attempt, so wait for any that have work left")
+func jobError(answer jobq.Answer) jobq_handler_types.JobError {
+	message := hostcall.Text(answer.Message)
+	switch answer.Kind {
+	case jobq.KindRetryAfter:
+		delayed := jobq_handler_types.DelayedRetry{Message: message, AfterMs: milliseconds(answer.After)}
+		return jobq_handler_types.MakeJobErrorRetryAfter(delayed)
+	case jobq.KindFatal:
+		return jobq_handler_types.MakeJobErrorFatal(message)
+	case jobq.KindSnooze:
+		return jobq_handler_types.MakeJobErrorSnooze(milliseconds(answer.After))
+	default:
+		return jobq_handler_types.MakeJobErrorRetry(message)
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build wasip1
+
 package export_jobq_handler_handler
 
 import (
@@ -5,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"plugin.local/__ident__/bindings/hostcall"
-	"plugin.local/__ident__/bindings/jobq_handler_http"
-	. "plugin.local/__ident__/bindings/wit/types"
-	"plugin.local/__ident__/jobq"
+	"plugin.local/jobq"
+	"plugin.local/jobq/bindings/hostcall"
+	"plugin.local/jobq/bindings/jobq_handler_http"
+	. "plugin.local/jobq/bindings/wit/types"
 )
 
 func (attempt) RoundTrip(request jobq.Request) (jobq.Response, *jobq.HTTPError) {

@@ -1,3 +1,5 @@
+//go:build wasip1
+
 package export_jobq_handler_handler
 
 import (
@@ -6,10 +8,10 @@ import (
 	"strconv"
 	"time"
 
-	"plugin.local/__ident__/bindings/hostcall"
-	queue "plugin.local/__ident__/bindings/jobq_handler_queue"
-	. "plugin.local/__ident__/bindings/wit/types"
-	"plugin.local/__ident__/jobq"
+	"plugin.local/jobq"
+	"plugin.local/jobq/bindings/hostcall"
+	queue "plugin.local/jobq/bindings/jobq_handler_queue"
+	. "plugin.local/jobq/bindings/wit/types"
 )
 
 func (attempt) EnqueueIn(step string, job jobq.FollowUp) (string, error) {
@@ -25,15 +27,15 @@ func (attempt) EnqueueIn(step string, job jobq.FollowUp) (string, error) {
 		JobType:     job.JobType,
 		Payload:     string(job.Payload),
 		Priority:    None[int32](),
-		DelayMs:     some(milliseconds(delay)),
-		MaxAttempts: some(job.Options.MaxAttempts),
-		UniqueKey:   some(job.Options.Key),
+		DelayMs:     unlessZero(milliseconds(delay)),
+		MaxAttempts: unlessZero(job.Options.MaxAttempts),
+		UniqueKey:   unlessZero(job.Options.Key),
 	}
 	if job.Options.Priority != nil {
 		newJob.Priority = Some(*job.Options.Priority)
 	}
 	enqueued := hostcall.Receive(func() Result[string, queue.EnqueueError] {
-		return queue.EnqueueIn(some(step), newJob, string(options))
+		return queue.EnqueueIn(unlessZero(step), newJob, string(options))
 	})
 	switch {
 	case enqueued.IsOk():
@@ -78,13 +80,4 @@ func durationText(duration time.Duration) string {
 		return ""
 	}
 	return strconv.FormatInt(duration.Milliseconds(), 10) + "ms"
-}
-
-// some returns None for the zero value.
-func some[T comparable](value T) Option[T] {
-	var zero T
-	if value == zero {
-		return None[T]()
-	}
-	return Some(value)
 }

@@ -1,10 +1,12 @@
+//go:build wasip1
+
 package export_jobq_handler_handler
 
 import (
-	"plugin.local/__ident__/bindings/hostcall"
-	workflow "plugin.local/__ident__/bindings/jobq_handler_workflow"
-	. "plugin.local/__ident__/bindings/wit/types"
-	"plugin.local/__ident__/jobq"
+	"plugin.local/jobq"
+	"plugin.local/jobq/bindings/hostcall"
+	workflow "plugin.local/jobq/bindings/jobq_handler_workflow"
+	. "plugin.local/jobq/bindings/wit/types"
 )
 
 func (attempt) BeginStep(name, parent string, isOnce bool) jobq.StepState {

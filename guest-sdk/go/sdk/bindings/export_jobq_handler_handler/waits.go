@@ -1,13 +1,15 @@
+//go:build wasip1
+
 package export_jobq_handler_handler
 
 import (
 	"encoding/json"
 	"time"
 
-	"plugin.local/__ident__/bindings/hostcall"
-	workflow "plugin.local/__ident__/bindings/jobq_handler_workflow"
-	. "plugin.local/__ident__/bindings/wit/types"
-	"plugin.local/__ident__/jobq"
+	"plugin.local/jobq"
+	"plugin.local/jobq/bindings/hostcall"
+	workflow "plugin.local/jobq/bindings/jobq_handler_workflow"
+	. "plugin.local/jobq/bindings/wit/types"
 )
 
 var finalStatuses = [...]jobq.FinalStatus{

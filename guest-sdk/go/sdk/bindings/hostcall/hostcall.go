@@ -1,3 +1,5 @@
+//go:build wasip1
+
 // Package hostcall has the rules for passing values to and from the host.
 package hostcall
 
@@ -5,13 +7,18 @@ import (
 	"strings"
 	_ "unsafe" // for go:linkname
 
-	"plugin.local/__ident__/bindings/wit/runtime"
+	"plugin.local/jobq/bindings/wit/runtime"
 )
 
 // Uninterrupted calls a function during which no other goroutine runs and no garbage is collected. It must not block.
 //
 //go:linkname Uninterrupted runtime.uninterrupted
 var Uninterrupted func(func())
+
+// SetFrozen starts or ends a time like that of Uninterrupted, which may last from one call by the host to the next.
+//
+//go:linkname SetFrozen runtime.setFrozen
+var SetFrozen func(bool)
 
 // Receive makes a call whose result may contain a string or a list, for which the host allocates memory in the guest.
 //

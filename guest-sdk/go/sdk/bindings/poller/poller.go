@@ -1,3 +1,5 @@
+//go:build wasip1
+
 // Package poller lets goroutines wait for the host without blocking each other.
 //
 // A guest has one thread, so a blocking call to the host stops every goroutine and timer. Instead, goroutines register
@@ -11,9 +13,9 @@ import (
 	"time"
 	_ "unsafe" // for go:linkname
 
-	"plugin.local/__ident__/bindings/hostcall"
-	clock "plugin.local/__ident__/bindings/wasi_clocks_monotonic_clock"
-	wasi "plugin.local/__ident__/bindings/wasi_io_poll"
+	"plugin.local/jobq/bindings/hostcall"
+	clock "plugin.local/jobq/bindings/wasi_clocks_monotonic_clock"
+	wasi "plugin.local/jobq/bindings/wasi_io_poll"
 )
 
 //go:linkname schedulerState runtime.schedulerState
@@ -26,6 +28,8 @@ var (
 	idlers []chan struct{}
 	// stopped is closed when the polling goroutine exits. It is nil while there is none.
 	stopped chan struct{}
+	// isDraining is true while Drain runs.
+	isDraining bool
 )
 
 type waiter struct {
@@ -37,14 +41,21 @@ type waiter struct {
 type Event struct {
 	// pollable is nil after Close.
 	pollable *wasi.Pollable
+	// isPassive says that the event may never happen, so that Drain doesn't wait for it.
+	isPassive bool
 }
 
 // NewEvent takes ownership of pollable. Close the event before dropping the resource that pollable belongs to.
 func NewEvent(pollable *wasi.Pollable) *Event {
-	return &Event{pollable}
+	return &Event{pollable: pollable}
 }
 
-// Wait returns true once the event is ready or closed, or false if cancel is closed first.
+// NewPassiveEvent is NewEvent for an event that may never happen, such as a message on an idle connection.
+func NewPassiveEvent(pollable *wasi.Pollable) *Event {
+	return &Event{pollable: pollable, isPassive: true}
+}
+
+// Wait returns true once the event is ready or closed, or false if it receives from cancel first.
 func (event *Event) Wait(cancel <-chan struct{}) bool {
 	self := &waiter{event, make(chan struct{})}
 	hostcall.Uninterrupted(self.register)
@@ -90,9 +101,11 @@ func AwaitIdle() {
 	<-woken
 }
 
-// Drain returns once no other goroutine is runnable or waiting for an event. Those that wait for a timer or for each
-// other remain.
+// Drain returns once no other goroutine is runnable or waiting for an event. Those that wait for a timer, for a passive
+// event or for each other remain. Polling has then stopped, until Resume or the next wait.
 func Drain() {
+	isDraining = true
+	defer func() { isDraining = false }()
 	for {
 		var polling chan struct{}
 		var idle int64
@@ -108,6 +121,13 @@ func Drain() {
 		default:
 			return
 		}
+	}
+}
+
+// Resume polls again for the passive events that Drain has left.
+func Resume() {
+	if len(waiters) > 0 {
+		hostcall.Uninterrupted(startPolling)
 	}
 }
 
@@ -151,9 +171,9 @@ func yield() {
 	}
 }
 
-// poll wakes the goroutines that can go on. It returns false if none was waiting.
+// poll wakes the goroutines that can go on. It returns false if there is nothing left to poll for.
 func poll() bool {
-	if len(waiters) == 0 && len(idlers) == 0 {
+	if len(idlers) == 0 && (len(waiters) == 0 || isDrained()) {
 		close(stopped)
 		stopped = nil
 		return false
@@ -170,6 +190,19 @@ func poll() bool {
 		pollEvents(idle)
 	}
 	return true
+}
+
+// isDrained reports whether Drain is running, and nothing is left but passive events that aren't ready.
+func isDrained() bool {
+	if !isDraining || slices.ContainsFunc(waiters, func(waiter *waiter) bool { return !waiter.event.isPassive }) {
+		return false
+	}
+	if idle, _ := schedulerState(); idle == 0 {
+		return false
+	}
+	before := len(waiters)
+	pollEvents(0)
+	return len(waiters) == before
 }
 
 // pollEvents wakes the waiters whose events are ready within this many nanoseconds.

@@ -1,3 +1,5 @@
+//go:build wasip1
+
 package transport
 
 import (
@@ -9,11 +11,11 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"plugin.local/__ident__/bindings/hostcall"
-	"plugin.local/__ident__/bindings/poller"
-	wasi "plugin.local/__ident__/bindings/wasi_http_types"
-	streams "plugin.local/__ident__/bindings/wasi_io_streams"
-	. "plugin.local/__ident__/bindings/wit/types"
+	"plugin.local/jobq/bindings/hostcall"
+	"plugin.local/jobq/bindings/poller"
+	wasi "plugin.local/jobq/bindings/wasi_http_types"
+	streams "plugin.local/jobq/bindings/wasi_io_streams"
+	. "plugin.local/jobq/bindings/wit/types"
 )
 
 // chunkSize is the most that is taken from the host at once, in bytes.

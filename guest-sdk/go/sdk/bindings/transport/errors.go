@@ -1,3 +1,5 @@
+//go:build wasip1
+
 package transport
 
 import (
@@ -10,11 +12,11 @@ import (
 	"strings"
 	"syscall"
 
-	"plugin.local/__ident__/bindings/hostcall"
-	wasi "plugin.local/__ident__/bindings/wasi_http_types"
-	"plugin.local/__ident__/bindings/wasi_io_error"
-	. "plugin.local/__ident__/bindings/wit/types"
-	"plugin.local/__ident__/jobq"
+	"plugin.local/jobq"
+	"plugin.local/jobq/bindings/hostcall"
+	wasi "plugin.local/jobq/bindings/wasi_http_types"
+	"plugin.local/jobq/bindings/wasi_io_error"
+	. "plugin.local/jobq/bindings/wit/types"
 )
 
 // unsupported is the error for a setting that the host can't honour. Another attempt wouldn't help, so it is fatal.

@@ -1,3 +1,5 @@
+//go:build wasip1
+
 package transport
 
 import (
@@ -13,12 +15,12 @@ import (
 	"strings"
 	"time"
 
-	"plugin.local/__ident__/bindings/hostcall"
-	"plugin.local/__ident__/bindings/poller"
-	"plugin.local/__ident__/bindings/wasi_http_outgoing_handler"
-	wasi "plugin.local/__ident__/bindings/wasi_http_types"
-	. "plugin.local/__ident__/bindings/wit/types"
-	"plugin.local/__ident__/jobq"
+	"plugin.local/jobq"
+	"plugin.local/jobq/bindings/hostcall"
+	"plugin.local/jobq/bindings/poller"
+	"plugin.local/jobq/bindings/wasi_http_outgoing_handler"
+	wasi "plugin.local/jobq/bindings/wasi_http_types"
+	. "plugin.local/jobq/bindings/wit/types"
 )
 
 // An outgoingRequest is a request with everything that net/http would add while writing it.

@@ -1,3 +1,5 @@
+//go:build wasip1
+
 package transport
 
 import (
@@ -11,8 +13,8 @@ import (
 	"strconv"
 	"strings"
 
-	"plugin.local/__ident__/bindings/hostcall"
-	wasi "plugin.local/__ident__/bindings/wasi_http_types"
+	"plugin.local/jobq/bindings/hostcall"
+	wasi "plugin.local/jobq/bindings/wasi_http_types"
 )
 
 // newResponse takes ownership of incoming. It calls release once the response no longer needs its connection.

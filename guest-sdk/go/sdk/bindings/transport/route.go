@@ -1,3 +1,5 @@
+//go:build wasip1
+
 // Package transport sends the requests of every http.Transport through wasi:http.
 //
 // net/http still validates requests, follows redirects and keeps cookies. Where it would open a connection, the overlay
@@ -11,10 +13,10 @@ import (
 	"time"
 	_ "unsafe" // for go:linkname
 
-	"plugin.local/__ident__/bindings/hostcall"
-	"plugin.local/__ident__/bindings/poller"
-	wasi "plugin.local/__ident__/bindings/wasi_http_types"
-	"plugin.local/__ident__/jobq"
+	"plugin.local/jobq"
+	"plugin.local/jobq/bindings/hostcall"
+	"plugin.local/jobq/bindings/poller"
+	wasi "plugin.local/jobq/bindings/wasi_http_types"
 )
 
 // A route takes the place of a connection for one request.

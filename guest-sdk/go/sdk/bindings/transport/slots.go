@@ -1,3 +1,5 @@
+//go:build wasip1
+
 package transport
 
 import (
@@ -7,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"plugin.local/__ident__/bindings/poller"
+	"plugin.local/jobq/bindings/poller"
 )
 
 const (

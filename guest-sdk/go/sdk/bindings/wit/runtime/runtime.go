@@ -1,3 +1,7 @@
+//go:build wasip1
+
+// Changed from go.bytecodealliance.org/pkg v0.4.0: the build constraint above was added.
+
 package runtime
 
 import (

@@ -1,0 +1,3 @@
+module plugin.local/jobq
+
+go 1.24
