@@ -93,6 +93,28 @@ fn the_test_cases_of_the_reference_are_understood() {
 }
 
 #[test]
+fn the_go_and_rust_of_the_enqueue_guides_is_quoted_from_tested_code() {
+    let sources = [
+        "examples/go/main.go",
+        "examples/rust/app/src/main.rs",
+        "tests/suites/sdk/go/client_test.go",
+        "tests/suites/sdk/go/drivers_test.go",
+    ];
+    let without_indentation = |code: &str| code.lines().map(str::trim).collect::<Vec<_>>().join("\n");
+    let tested = sources.map(|path| without_indentation(&Document::read(path).text));
+    for page in ["docs/guides/enqueue.md", "docs/guides/transactions.md"] {
+        for language in ["go", "rust"] {
+            let blocks = Document::read(page).blocks(language);
+            assert!(!blocks.is_empty(), "{page} has no {language}");
+            for block in blocks {
+                let is_quoted = tested.iter().any(|code| code.contains(&without_indentation(&block)));
+                assert!(is_quoted, "{page}: none of {sources:?} has:\n{block}");
+            }
+        }
+    }
+}
+
+#[test]
 fn every_command_of_the_documents_parses() {
     let mut commands = Vec::new();
     for document in users_documents() {

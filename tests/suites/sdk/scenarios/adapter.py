@@ -4,6 +4,7 @@ import json
 import subprocess
 import sys
 import threading
+import unittest
 from collections.abc import Callable
 from itertools import count
 from pathlib import Path
@@ -11,7 +12,7 @@ from typing import IO, Any, Literal
 
 from tests.daemon import WAIT_TIMEOUT
 
-Language = Literal["python", "asyncio", "node"]
+Language = Literal["python", "asyncio", "node", "go"]
 Event = dict[str, Any]
 
 _DIRECTORY = Path(__file__).parent / "adapters"
@@ -19,11 +20,16 @@ _COMMANDS: dict[Language, list[str | Path]] = {
     "python": [sys.executable, _DIRECTORY / "python.py"],
     "asyncio": [sys.executable, _DIRECTORY / "python.py", "asyncio"],
     "node": ["node", _DIRECTORY / "node.mjs"],
+    "go": [_DIRECTORY.parents[1] / "go/go", "run", _DIRECTORY / "go.go"],
 }
+
+# The commands for which an SDK has nothing. A scenario that sends one is skipped.
+_LACKING: dict[Language, set[str]] = {"go": {"work"}}
 
 
 class Adapter:
     def __init__(self, language: Language) -> None:
+        self._language = language
         pipe = subprocess.PIPE
         self.process = subprocess.Popen(_COMMANDS[language], stdin=pipe, stdout=pipe, stderr=pipe, encoding="utf-8")
         self.log: list[str] = []
@@ -37,6 +43,8 @@ class Adapter:
 
     def start(self, command: str, **arguments: object) -> Callable[[], Any]:
         """Sends a command, and returns a function that waits for its reply."""
+        if command in _LACKING.get(self._language, ()):
+            raise unittest.SkipTest(f"the {self._language} SDK has no `{command}`")
         assert self.process.stdin
         ticket = next(self._tickets)
         print(

@@ -120,3 +120,7 @@ class PythonEnqueue(Scenario):
 
 class NodeEnqueue(PythonEnqueue):
     language = "node"
+
+
+class GoEnqueue(PythonEnqueue):
+    language = "go"

@@ -124,3 +124,7 @@ class AsyncioLocks(PythonLocks):
 
 class NodeLocks(PythonLocks):
     language = "node"
+
+
+class GoLocks(PythonLocks):
+    language = "go"

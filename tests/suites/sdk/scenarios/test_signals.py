@@ -64,3 +64,7 @@ class PythonSignals(Scenario):
 
 class NodeSignals(PythonSignals):
     language = "node"
+
+
+class GoSignals(PythonSignals):
+    language = "go"
