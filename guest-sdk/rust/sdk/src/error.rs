@@ -7,16 +7,17 @@ use std::time::Duration;
 use crate::http::ErrorKind;
 use crate::reason::Reason;
 use crate::step_failed::StepFailed;
+use crate::tls;
 use crate::wait::SignalError;
 
 /// What a handler returns.
-pub type Result<T> = std::result::Result<T, Error>;
+pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// The ways in which an attempt can end without a result.
 ///
 /// `?` converts any error to a [retry](Error::Retry) whose message is the error and its sources. An
-/// [HTTP error](crate::http) or a [`SignalError`] may convert to another variant. Create the other variants with
-/// [`fatal`], [`retry_after`] and [`snooze`].
+/// [HTTP error](crate::http), a [TLS error](tls::Error) or a [`SignalError`] may convert to another variant. Create the
+/// other variants with [`fatal`], [`retry_after`] and [`snooze`].
 ///
 /// Inside a [step](crate::Context::step), each variant does to that step's try what it would do to the attempt.
 ///
@@ -74,8 +75,9 @@ pub fn snooze(delay: Duration) -> Error {
     Error::Snooze(delay)
 }
 
-/// Any error or string becomes a [retry](Error::Retry). If its chain contains an [HTTP error](crate::http::Error) or a
-/// [`SignalError`], that error determines the variant. A [`StepFailed`] stays one, unless another error wraps it.
+/// Any error or string becomes a [retry](Error::Retry). If its chain contains an [HTTP error](crate::http::Error), a
+/// [TLS error](tls::Error) or a [`SignalError`], that error determines the variant. A [`StepFailed`] stays one, unless
+/// another error wraps it.
 impl<E: Into<Box<dyn StdError>>> From<E> for Error {
     fn from(error: E) -> Error {
         let error = error.into();
@@ -85,6 +87,8 @@ impl<E: Into<Box<dyn StdError>>> From<E> for Error {
         let reason = reason(&*error);
         if let Some(http) = http_error(&*error) {
             http.to_answer(reason)
+        } else if let Some(tls) = chain(&*error).find_map(|error| error.downcast_ref::<tls::Error>()) {
+            tls.to_answer(reason)
         } else if chain(&*error).any(|error| error.is::<SignalError>()) {
             Error::Fatal(reason)
         } else {

@@ -1,7 +1,9 @@
-//! Makes a function the handler of a component.
+//! Makes functions the handlers of a component.
+
+use std::hint::black_box;
 
 use crate::context::Context;
-use crate::error::{Result, fatal};
+use crate::error::{Result, fatal, retry};
 use crate::json::{FromJson, ToJson};
 
 /// Makes a function the handler of this component: `handler!(hello);`. Use it once per crate.
@@ -32,34 +34,111 @@ use crate::json::{FromJson, ToJson};
 /// jobq_guest::handler!(hello);
 /// # fn main() {}
 /// ```
+///
+/// # Several job types
+///
+/// A component can have a function for each job type, with its own payload and result:
+///
+/// ```
+/// # use jobq_guest::{Context, Result};
+/// fn shout(text: String, _: &Context) -> Result<String> {
+///     Ok(text.to_uppercase())
+/// }
+///
+/// fn add(numbers: Vec<i64>, _: &Context) -> Result<i64> {
+///     Ok(numbers.iter().sum())
+/// }
+///
+/// jobq_guest::handler! {
+///     "shout" => shout,
+///     "add" => add,
+/// }
+/// # fn main() {}
+/// ```
+///
+/// In jobq.toml, each type names the component with `plugin = "NAME.wasm"`. A job of any other type fails and is
+/// retried, because a later version may have its function.
+///
+/// A type can't be listed twice:
+///
+/// ```compile_fail,E0080
+/// # use jobq_guest::{Context, Result};
+/// # fn shout(text: String, _: &Context) -> Result<String> { Ok(text) }
+/// # fn whisper(text: String, _: &Context) -> Result<String> { Ok(text) }
+/// jobq_guest::handler! {
+///     "say" => shout,
+///     "say" => whisper,
+/// }
+/// # fn main() {}
+/// ```
 #[macro_export]
 macro_rules! handler {
-    ($function:path) => {
+    ($($job_type:literal => $function:path),+ $(,)?) => {
         const _: () = {
-            // In native builds nothing calls the function. This checks its type and prevents a warning about dead code.
-            #[cfg(not(target_arch = "wasm32"))]
-            const _: fn() = || $crate::__private::check($function);
+            let job_types = [$($job_type),+];
+            $(::core::assert!(
+                $crate::__private::occurrences($job_type, &job_types) == 1,
+                "{}",
+                ::core::concat!("the job type `", $job_type, "` is listed more than once"),
+            );)+
+        };
 
-            #[cfg(target_arch = "wasm32")]
-            struct Handler;
+        $crate::__export!(|ctx| {
+            $crate::__private::dispatch(&[$(($job_type, |ctx| $crate::__private::call($function, ctx))),+], ctx)
+        });
+    };
+    ($function:path $(,)?) => {
+        $crate::__export!(|ctx| $crate::__private::call($function, ctx));
+    };
+}
 
-            #[cfg(target_arch = "wasm32")]
-            impl $crate::__private::Guest for Handler {
+/// Exports an [`Entry`] from the component.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __export {
+    ($entry:expr) => {
+        // In native builds nothing calls the functions. This checks their types and prevents warnings about dead code.
+        #[cfg(not(target_arch = "wasm32"))]
+        const _: $crate::__private::Entry = $entry;
+
+        #[cfg(target_arch = "wasm32")]
+        const _: () = {
+            struct JobqComponent;
+
+            impl $crate::__private::Guest for JobqComponent {
                 fn handle(
                     job: $crate::__private::Job,
                 ) -> ::core::result::Result<::std::string::String, $crate::__private::JobError> {
-                    $crate::__private::handle($function, job, ::core::module_path!())
+                    $crate::__private::handle($entry, job, ::core::module_path!())
                 }
             }
 
-            #[cfg(target_arch = "wasm32")]
-    $crate::__private::export_handler!(Handler with_types_in $crate::__private::bindings);
+    $crate::__private::export_handler!(JobqComponent with_types_in $crate::__private::bindings);
         };
     };
 }
 
-/// Checks at compile time that a function can be a handler.
-pub fn check<P: FromJson, A: ToJson>(_: fn(P, &Context) -> Result<A>) {}
+/// A handler whose payload and result are JSON text.
+pub type Entry = fn(&Context) -> Result<String>;
+
+/// Runs one attempt with the entry of its job type.
+pub fn dispatch(entries: &[(&str, Entry)], ctx: &Context) -> Result<String> {
+    let wanted = ctx.job_type();
+    if let Some((_, entry)) = entries.iter().find(|(job_type, _)| *job_type == wanted) {
+        return entry(ctx);
+    }
+    let known: Vec<String> = entries.iter().map(|(job_type, _)| format!("`{job_type}`")).collect();
+    let known = known.join(", ");
+    Err(retry(format!(
+        "this component has no function for the job type `{wanted}`, only for {known}; add it to `handler!`"
+    )))
+}
+
+/// Runs one attempt with a function.
+pub fn call<P: FromJson, A: ToJson>(function: fn(P, &Context) -> Result<A>, ctx: &Context) -> Result<String> {
+    // `black_box` keeps the function from being inlined, so that its name appears in the stack frames of a trap.
+    attempt(black_box(function), ctx)
+}
 
 /// Runs one attempt: parses the payload, calls the function, serializes its result.
 pub(crate) fn attempt<P: FromJson, A: ToJson>(
@@ -69,4 +148,58 @@ pub(crate) fn attempt<P: FromJson, A: ToJson>(
     let payload = P::from_json(ctx.payload()).map_err(|error| fatal(format!("bad payload{error}")))?;
     let result = function(payload, ctx)?;
     result.to_json().map_err(|error| fatal(format!("failed to serialize the result as JSON: {error}")))
+}
+
+/// Counts a name in a list at compile time, where there are neither iterators nor `==` for strings.
+pub const fn occurrences(name: &str, mut names: &[&str]) -> usize {
+    let mut count = 0;
+    while let [first, rest @ ..] = names {
+        if are_equal(name.as_bytes(), first.as_bytes()) {
+            count += 1;
+        }
+        names = rest;
+    }
+    count
+}
+
+const fn are_equal(left: &[u8], right: &[u8]) -> bool {
+    if left.len() != right.len() {
+        return false;
+    }
+    let mut index = 0;
+    while index < left.len() && left[index] == right[index] {
+        index += 1;
+    }
+    index == left.len()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::error::Error;
+    use crate::testing::Fake;
+
+    fn run(job_type: &str) -> Result<String> {
+        let entries: [(&str, Entry); 2] = [("resize", |_| Ok("resized".into())), ("crop", |_| Ok("cropped".into()))];
+        dispatch(&entries, &Fake::new().job_type(job_type).context())
+    }
+
+    #[test]
+    fn each_type_has_its_own_function() {
+        assert_eq!(run("resize"), Ok("resized".into()));
+        assert_eq!(run("crop"), Ok("cropped".into()));
+    }
+
+    #[test]
+    fn a_type_without_a_function_is_retried() {
+        let message =
+            "this component has no function for the job type `blur`, only for `resize`, `crop`; add it to `handler!`";
+        assert_eq!(run("blur"), Err(Error::Retry(message.into())));
+    }
+
+    #[test]
+    fn only_equal_names_are_duplicates() {
+        assert_eq!(occurrences("crop", &["crop", "cro", "crops", "drop", ""]), 1);
+        assert_eq!(occurrences("crop", &["crop", "resize", "crop"]), 2);
+    }
 }

@@ -6,9 +6,9 @@
 use std::time::Duration;
 
 #[cfg(not(target_arch = "wasm32"))]
-pub(crate) use crate::testing::{Body, Recorder as Host, wait_for_io};
+pub(crate) use crate::testing::{Body, Recorder as Host, start_tls, system_roots, wait_for_io};
 #[cfg(target_arch = "wasm32")]
-pub(crate) use crate::wasm::{Body, Imports as Host, wait_for_io};
+pub(crate) use crate::wasm::{Body, Imports as Host, start_tls, system_roots, wait_for_io};
 
 /// One attempt of a job.
 #[derive(Clone, Debug)]

@@ -28,20 +28,13 @@
 //! # fn main() {}
 //! ```
 //!
-//! ```toml
-//! [lib]
-//! crate-type = ["cdylib"]
-//!
-//! [dependencies]
-//! jobq-guest = "0.3"
-//! serde = { version = "1", features = ["derive"] }
-//! ```
-//!
 //! ```sh
-//! cargo build --release --target wasm32-wasip2
-//! cp target/wasm32-wasip2/release/hello.wasm …/plugins/
-//! jobq enqueue hello '{"name": "Ana"}' --wait=30s
+//! jobq plugin new hello --lang rust   # adds jobs/hello/ to your workspace
+//! jobq plugin build                   # writes plugins/hello.wasm
+//! jobq plugin run plugins/hello.wasm '{"name": "Ana"}'
 //! ```
+//!
+//! One component can also serve [several job types](handler!#several-job-types).
 //!
 //! # Arguments
 //!
@@ -54,7 +47,7 @@
 //! [follow-up jobs](Context::enqueue), and [steps](Context::step), whose results outlive the attempt. A step can wait
 //! for a [signal](Context::wait_for_signal) or for [other jobs](Context::wait_for_jobs), or for the
 //! [first of several](Context::wait_for_first). The [`http`] module sends requests, with support for streamed bodies and
-//! concurrency.
+//! concurrency. The [`tls`] module encrypts a TCP connection, such as one to PostgreSQL.
 //!
 //! # Return values
 //!
@@ -72,7 +65,13 @@
 //! A job can run twice if its daemon is killed. A finished [step](Context::step) isn't repeated. For effects on other
 //! systems, use an idempotency key that is the same in every attempt: [`Context::job_id`] or [`Context::step_key`].
 //!
-//! `jobq logs ID` shows what the handler writes with the macros of [`log`](mod@log), and to stdout and stderr.
+//! `jobq logs ID` shows what the handler writes with the macros of [`log`](mod@log) and of `tracing`, and to stdout and
+//! stderr.
+//!
+//! # Reuse
+//!
+//! If the job type has `reuse = true`, an instance may serve many attempts, and its statics keep their values. That
+//! lets a handler keep a connection. Each attempt has its own [`Context`], log and `TRACEPARENT`.
 //!
 //! # Tests
 //!
@@ -106,6 +105,7 @@ mod step_failed;
 mod step_options;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod testing;
+pub mod tls;
 mod wait;
 #[cfg(target_arch = "wasm32")]
 mod wasm;
@@ -133,7 +133,7 @@ struct Readme;
 /// Items that the expansion of [`handler!`] uses. Not part of the public API.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::handler::check;
+    pub use crate::handler::{Entry, call, dispatch, occurrences};
     #[cfg(target_arch = "wasm32")]
     pub use crate::wasm::{Guest, Job, JobError, bindings, export_handler, handle};
 }

@@ -20,7 +20,7 @@ use log::{LevelFilter, Log, Metadata, Record};
 use self::follow_ups::FakeFollowUps;
 use self::recorded::Recording;
 use self::recorder::EarlyEnd;
-pub(crate) use self::recorder::{Body, Recorder, wait_for_io};
+pub(crate) use self::recorder::{Body, Recorder, start_tls, system_roots, wait_for_io};
 use self::steps::{Crash, FakeSteps};
 use self::waits::FakeWaits;
 use crate::context::Context;

@@ -1,6 +1,7 @@
 //! The fake host: answers the calls of a handler, and records them.
 
 use std::cell::RefCell;
+use std::net::SocketAddr;
 use std::panic::resume_unwind;
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -15,6 +16,7 @@ use crate::host::milliseconds;
 use crate::http::{ErrorKind, Outgoing, Response, Upload};
 use crate::reason::Reason;
 use crate::step::{Retry, StepState};
+use crate::tls::{self, Tls};
 use crate::wait::{Condition, Outcome, Wait};
 
 /// The snooze of a wait without a timeout, which is the longest that the host allows.
@@ -299,3 +301,12 @@ impl Body {
 
 /// Fake responses are ready at once, so there is nothing to wait for.
 pub(crate) fn wait_for_io() {}
+
+/// A fake can't encrypt, and must not let the handler go on in plaintext.
+pub(crate) fn start_tls(_: SocketAddr, _: SocketAddr, _: &Tls) -> Result<(), tls::Error> {
+    Err(tls::Error::NoHost)
+}
+
+pub(crate) fn system_roots() -> Result<Vec<Vec<u8>>, tls::Error> {
+    Err(tls::Error::NoHost)
+}
