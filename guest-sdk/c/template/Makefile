@@ -1,5 +1,4 @@
-# make        builds __name__.wasm
-# make test   runs cases.ndjson against __name__.wasm
+# `jobq plugin build` runs this to build __name__.wasm.
 #
 # To use another compiler: make WASM_CC="python3 -m ziglang cc -target wasm32-wasi", or a WASI SDK's clang.
 # For a smaller file without source lines in traps: make WASM_DEBUG=-Wl,--strip-debug
@@ -10,7 +9,6 @@ WASM_DEBUG ?= -g
 # Keep `assert`, which zig cc disables when it optimises.
 WASM_FLAGS = -mexec-model=reactor -Os -UNDEBUG -Wall -Wextra -Wno-deprecated -Wno-unknown-warning-option \
   -Wl,-z,stack-size=1048576 $(WASM_DEBUG)
-JOBQ ?= jobq
 
 SDK = jobq/answer.c jobq/http.c jobq/json.c jobq/step.c jobq/text.c
 HEADERS = jobq/host.h jobq/jobq.h jobq/json.h jobq/text.h
@@ -22,9 +20,6 @@ __name__.wasm: handler.c $(SDK) $(HEADERS) $(BINDINGS) gen/job_handler.h
 	@$(WASM_CC) $(WASM_FLAGS) handler.c $(SDK) $(BINDINGS) -o build/$@
 	@mv build/$@ $@
 
-test: __name__.wasm
-	$(JOBQ) plugin run ./__name__.wasm @cases.ndjson
-
 tools:
 	@command -v $(firstword $(WASM_CC)) >/dev/null || { \
 	  echo "error: '$(firstword $(WASM_CC))' is missing: apt-get install clang-22 lld-22 wasi-libc libclang-rt-22-dev-wasm32" >&2; exit 1; }
@@ -34,4 +29,4 @@ tools:
 clean:
 	rm -rf build __name__.wasm
 
-.PHONY: test tools clean
+.PHONY: tools clean

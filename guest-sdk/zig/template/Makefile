@@ -1,11 +1,9 @@
-# make        builds __name__.wasm
-# make test   runs cases.ndjson against __name__.wasm
+# `jobq plugin build` runs this to build __name__.wasm.
 #
 # To use your own Zig 0.17: make ZIG=zig
 # For a smaller file without source lines in traps: make STRIP=-fstrip
 
 ZIG ?= python3 -m ziglang
-JOBQ ?= jobq
 
 WASM = -target wasm32-wasi
 SDK = jobq/answer.c jobq/http.c jobq/json.c jobq/step.c jobq/text.c
@@ -19,9 +17,6 @@ __name__.wasm: $(wildcard *.zig jobq/* gen/*) | tools
 	  $(SDK) $(BINDINGS) --dep c -Mroot=handler.zig -Mc=build/jobq.zig
 	@mv build/$@ $@
 
-test: __name__.wasm
-	$(JOBQ) plugin run ./__name__.wasm @cases.ndjson
-
 tools:
 	@$(ZIG) version >/dev/null 2>&1 || { \
 	  echo "error: '$(ZIG)' is missing: pip install ziglang==0.17.0, or install Zig 0.17 from ziglang.org and run make ZIG=zig" >&2; exit 1; }
@@ -29,4 +24,4 @@ tools:
 clean:
 	rm -rf build __name__.wasm
 
-.PHONY: test tools clean
+.PHONY: tools clean

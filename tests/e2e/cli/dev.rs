@@ -3,16 +3,13 @@
 use std::fs;
 use std::path::Path;
 
-use jobq_harness::{eventually, guest, needs_linux};
+use jobq_harness::{eventually, needs_linux};
 
-use super::plugin_build::{project, save};
+use super::plugin_build::{add_component, has_plugin, project, save};
 use crate::project::{Daemon, TestProject};
 
 fn start(project: &TestProject, args: &[&str]) -> Daemon {
-    let mut command = project.command(args);
-    // The variable keeps jobq from asking rustup for a WASI target.
-    command.env("CARGO_UNSTABLE_BUILD_STD", "std");
-    let mut dev = project.start(command);
+    let mut dev = project.start(project.command(args));
     dev.await_line("jobq is running");
     dev
 }
@@ -49,20 +46,29 @@ fn scripts_need_no_node_and_each_attempt_is_printed() {
 }
 
 #[test]
-fn a_project_is_deployed_after_each_save_and_survives_a_failed_build() {
+fn a_component_is_built_after_each_save_and_survives_a_failed_build() {
     let project = project();
-    let mut dev = start(&project, &["dev", "resize"]);
-    let is_deployed = |name| fs::read(project.path("plugins/resize.wasm")).ok() == fs::read(guest(name)).ok();
-    dev.await_any_line("built resize.wasm");
+    let mut dev = start(&project, &["dev"]);
+    assert!(has_plugin(&project, "resize", "echo"), "the daemon waits for the first build");
     project.enqueue("resize", "7", &[]);
     dev.await_line("  result: 7");
 
-    save(&project, "no-such-file");
+    save(&project, "resize", "no-such-guest");
     dev.await_line("the build of `resize` failed");
-    assert!(is_deployed("echo"));
+    assert!(has_plugin(&project, "resize", "echo"));
 
-    save(&project, &guest("noop").display().to_string());
-    eventually("the new version", || is_deployed("noop").then_some(()));
+    save(&project, "resize", "noop");
+    dev.await_line("built plugins/resize.wasm");
+    assert!(has_plugin(&project, "resize", "noop"));
+    dev.stop();
+}
+
+#[test]
+fn the_first_component_can_be_added_while_it_runs() {
+    let project = TestProject::new("");
+    let mut dev = start(&project, &["dev"]);
+    add_component(&project, "resize", "echo");
+    dev.await_line("built plugins/resize.wasm");
     dev.stop();
 }
 
@@ -70,24 +76,24 @@ fn a_project_is_deployed_after_each_save_and_survives_a_failed_build() {
 fn a_save_during_a_build_is_noticed() {
     let project = project();
     let script = "cp \"$(cat source)\" resize.wasm; [ -e saved ] || touch saved";
-    fs::write(project.path("resize/build.sh"), script).unwrap();
-    start(&project, &["dev", "resize"]).await_any_line("saved changed");
+    fs::write(project.path("jobs/resize/build.sh"), script).unwrap();
+    project.start(project.command(&["dev", "resize"])).await_any_line("saved changed");
 }
 
 #[test]
 fn a_copy_of_its_own_output_is_ignored() {
     let project = project();
     let script = "[ -e z ] || { touch z; echo 'watching the project in .' >copy.txt; }; exit 1";
-    fs::write(project.path("resize/build.sh"), script).unwrap();
-    assert_eq!(start(&project, &["dev", "resize"]).await_any_line(" changed"), "z changed");
+    fs::write(project.path("jobs/resize/build.sh"), script).unwrap();
+    assert_eq!(project.start(project.command(&["dev"])).await_any_line(" changed"), "jobs/resize/z changed");
 }
 
 #[test]
 fn a_running_build_ends_with_it() {
     needs_linux("/proc");
     let project = project();
-    fs::write(project.path("resize/build.sh"), "echo \"compiler $$\"; exec sleep 100000").unwrap();
-    let mut dev = start(&project, &["dev", "resize"]);
+    fs::write(project.path("jobs/resize/build.sh"), "echo \"compiler $$\"; exec sleep 100000").unwrap();
+    let mut dev = project.start(project.command(&["dev"]));
     let pid = dev.await_any_line("compiler ").replace("compiler ", "");
     // A process that has exited has no working directory, even before it is reaped.
     let is_running = || Path::new("/proc").join(&pid).join("cwd").exists();

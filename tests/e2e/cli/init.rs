@@ -73,3 +73,22 @@ fn init_keeps_other_files_that_exist() {
     assert!(project.path("AGENTS.jobq.md").exists() && output.stderr.contains("refer to `AGENTS.jobq.md`"));
     assert!(project.jobq(&["check"]).stdout.contains("types that can be served: echo"));
 }
+
+/// `tests/suites/toolchains` follows the guides for Rust and Go.
+#[test]
+fn the_next_steps_and_the_guide_fit_the_application() {
+    let go_module = "module example.com/shop\ngo 1.25\n";
+    for (manifest, text, language, in_guide) in [
+        ("Cargo.toml", "", "rust", "jobq_guest::handler!"),
+        ("go.mod", go_module, "go", "import \"example.com/shop/jobq\""),
+        ("pyproject.toml", "", "python", "## Scripts"),
+    ] {
+        let project = empty();
+        fs::write(project.path(manifest), text).unwrap();
+        let output = project.jobq(&["init"]);
+        assert!(output.stdout.contains(&format!("jobq plugin new hello --lang {language} ")), "{output:?}");
+        let guide = fs::read_to_string(project.path("AGENTS.md")).unwrap();
+        assert!(guide.contains(in_guide) && guide.contains("## Scripts") == (language == "python"), "{guide}");
+        assert_eq!(project.path("jobq/client/client.go").exists(), language == "go");
+    }
+}

@@ -26,7 +26,7 @@ mod pages;
 mod passwords;
 mod plugin;
 mod plugin_add;
-mod plugin_build;
+pub(crate) mod plugin_build;
 mod plugin_job;
 mod plugin_scripts;
 mod plugin_steps;

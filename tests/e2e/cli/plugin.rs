@@ -52,15 +52,15 @@ fn a_new_plugin_contains_its_name() {
 #[test]
 fn existing_files_are_not_touched() {
     let project = TestProject::new("");
-    fs::create_dir(project.path("mine")).unwrap();
-    fs::write(project.path("mine/notes.txt"), "mine").unwrap();
-    std::os::unix::fs::symlink("nowhere", project.path("link")).unwrap();
+    fs::create_dir_all(project.path("jobs/mine")).unwrap();
+    fs::write(project.path("jobs/mine/notes.txt"), "mine").unwrap();
+    std::os::unix::fs::symlink("nowhere", project.path("jobs/link")).unwrap();
     for name in ["mine", "link"] {
         let output = project.jobq(&["plugin", "new", name, "--lang", "c", "--program"]);
         assert_eq!((output.code, output.stdout.as_str()), (4, ""), "{output:?}");
     }
-    assert_eq!(fs::read_dir(project.path("mine")).unwrap().count(), 1);
-    assert_eq!(fs::read_link(project.path("link")).unwrap().to_str(), Some("nowhere"));
+    assert_eq!(fs::read_dir(project.path("jobs/mine")).unwrap().count(), 1);
+    assert_eq!(fs::read_link(project.path("jobs/link")).unwrap().to_str(), Some("nowhere"));
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn an_unknown_language_lists_the_known_ones() {
         output.stderr.contains("invalid value 'cobol'") && output.stderr.contains("possible values: "),
         "{output:?}"
     );
-    assert!(!project.path("x").exists());
+    assert!(!project.path("jobs").exists());
 }
 
 #[test]

@@ -460,14 +460,16 @@ fn plugin_inspect() {
 #[test]
 fn plugin_new() {
     let project = TestProject::new("");
-    fs::create_dir(project.path("empty")).unwrap();
-    fs::write(project.path("file"), "mine").unwrap();
+    fs::create_dir_all(project.path("jobs/empty")).unwrap();
+    fs::write(project.path("jobs/file"), "mine").unwrap();
     let mut transcript = Transcript::of(&project);
+    transcript.run(&["plugin", "new", "resize", "--lang", "rust"]);
+    transcript.run(&["plugin", "new", "mail", "--lang", "go"]);
     transcript.run(&["plugin", "new", "count-words", "--lang", "c", "--program"]);
     transcript.run(&["plugin", "new", "count-words", "--lang", "c", "--program"]);
     transcript.run(&["plugin", "new", "file", "--lang", "c", "--program"]);
     transcript.run(&["plugin", "new", "empty", "--lang", "c", "--program", "-o", "ndjson"]);
-    transcript.run(&["plugin", "new", "sum", "--lang", "c", "--program", "--dir", "nowhere"]);
+    transcript.run(&["plugin", "new", "sum", "--lang", "c", "--program", "--dir", "handlers"]);
     for name in [".hidden", "..", "a/b", "two words"] {
         transcript.run(&["plugin", "new", name, "--lang", "c", "--program"]);
     }

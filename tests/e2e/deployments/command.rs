@@ -5,6 +5,7 @@ use std::fs;
 use serde_json::json;
 
 use super::support::{returning, start, wasm, with};
+use crate::cli::plugin_build::{add_component, save};
 use crate::project::{CommandOutput, TestProject};
 use crate::server::client::Served;
 
@@ -287,6 +288,30 @@ fn a_bundle_that_may_be_out_of_date_is_only_deployed_on_request() {
     assert_eq!(served.project.count("SELECT count(*) FROM jobs__deployments"), 0);
     deploy(&served, &project, &["--no-build"]);
     assert_eq!(served.result("acme.old"), "1");
+}
+
+#[test]
+fn a_component_is_built_before_it_is_deployed_and_never_sent_stale() {
+    let served = start("");
+    let project = TestProject::at(None, "[jobs.'acme.a']\nplugin = 'both.wasm'\n[jobs.'acme.b']\nplugin = 'both.wasm'");
+    add_component(&project, "both", "version_one");
+    let results = || [served.result("acme.a"), served.result("acme.b")];
+    for (args, guest, result) in [
+        (&["plugins/both.wasm"][..], "version_one", "version one"),
+        (&[], "version_two", "version two"),
+        (&["jobs/both"], "version_one", "version one"),
+    ] {
+        save(&project, "both", guest);
+        deploy(&served, &project, args);
+        assert_eq!(results(), [result; 2], "{args:?}");
+    }
+
+    save(&project, "both", "no-such-guest");
+    let failed = served.remote(&project, &["deploy"]);
+    assert!(failed.code == 5 && failed.stderr.contains("the build of `both` failed"), "{failed:?}");
+    fs::remove_dir_all(project.path("jobs/both")).unwrap();
+    let refused = served.remote(&project, &["deploy"]);
+    assert!(refused.code == 5 && refused.stderr.contains("both.wasm` may be out of date"), "{refused:?}");
 }
 
 #[test]

@@ -7,7 +7,7 @@ use super::sources;
 const RESTRICTED: [(&str, &[&str]); 4] = [
     ("rusqlite::", &["queue/src/sqlite/", "cli/src/bench/"]),
     ("sqlite::", &["queue/src/", "cli/src/bench/"]),
-    ("toml::", &["config/src/", "cli/src/commands/plugin/project/"]),
+    ("toml::", &["config/src/"]),
     ("axum::", &["daemon/src/server/"]),
 ];
 

@@ -9,6 +9,9 @@ use serde::Serialize;
 
 use crate::bundled;
 use crate::commands::plugin::application::Ecosystem;
+use crate::commands::plugin::component::{cargo, go};
+use crate::commands::plugin::project::Language;
+use crate::commands::plugin::project::template::GO_IMPORT_PATH;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output;
@@ -18,8 +21,11 @@ use crate::print::output::print_stderr;
 pub(crate) const HELP: &str = "\
 Creates `jobq.toml`, `plugins/`, a `.gitignore` for the database and `.jobq/`,
 and `AGENTS.md`, a short guide for coding agents. Existing files are never
-overwritten. Beside a `package.json` or `pyproject.toml`, the settings have
-`reuse = true`.
+overwritten.
+
+Beside a `Cargo.toml`, `go.mod`, `package.json` or `pyproject.toml`, the guide is
+for that language, and the settings have `reuse = true`. A Go module also gets
+`jobq/`, the SDK with its client.
 
 Examples:
   jobq init
@@ -30,12 +36,10 @@ const SETTINGS: &str = include_str!("init/jobq.toml");
 /// The start of `[defaults]` in an existing application, whose libraries are costly to set up for every job.
 const DEFAULTS_WITH_REUSE: &str = "\
 [defaults]
-# A script's instance, with its globals and connections, serves the next job of the same type and
+# A handler's instance, with its globals and connections, serves the next job of the same type and
 # group, as a worker's process does. Remove this line to isolate every job from the ones before it.
 reuse = true
 ";
-
-const AGENT_GUIDE: &str = include_str!("init/AGENTS.md");
 
 /// The `.gitignore` entries: the database files, the cache of a user without a home directory, and the secrets that
 /// `jobq dev` reads.
@@ -68,8 +72,9 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     if let Some(dir) = &args.dir {
         fs::create_dir_all(dir).with_context(|| format!("cannot create `{}`", dir.display()))?;
     }
+    let languages = languages_in(dir);
     let mut files = Vec::new();
-    if !create(&dir.join("jobq.toml"), &settings_for(dir))? {
+    if !create(&dir.join("jobq.toml"), &settings_for(&languages))? {
         let failure = exists(&dir.join("jobq.toml"));
         return Err(failure
             .hint("run `jobq check` to validate it, or `jobq init DIR` to use another directory")
@@ -86,22 +91,62 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let lines = IGNORED.lines().collect::<Vec<_>>().join(", ");
         print_stderr(format!("note: `.gitignore` exists and was not changed; make sure that it has {lines}"));
     }
-    if create(&dir.join("AGENTS.md"), AGENT_GUIDE)? {
+    let guide = agent_guide(dir, &languages);
+    if create(&dir.join("AGENTS.md"), &guide)? {
         files.push("AGENTS.md");
-    } else if create(&dir.join("AGENTS.jobq.md"), AGENT_GUIDE)? {
+    } else if create(&dir.join("AGENTS.jobq.md"), &guide)? {
         files.push("AGENTS.jobq.md");
         print_stderr("note: `AGENTS.md` exists and was not changed; refer to `AGENTS.jobq.md` in it");
     }
+    if languages.contains(&Language::Go) {
+        match go::Module::at(dir).refresh_sdk() {
+            Ok(_) => files.push("jobq/"),
+            Err(error) => print_stderr(format!("note: the Go SDK was not added: {error}")),
+        }
+    }
 
     let shown = args.dir.as_deref().unwrap_or(Path::new("."));
-    let report = Report { dir: shown.display().to_string(), files, next: next_commands(args.dir.as_deref()) };
+    let report =
+        Report { dir: shown.display().to_string(), files, next: next_commands(args.dir.as_deref(), &languages) };
     output::one(context.format(), &report, || render_text(&report))?;
     Ok(Code::Ok)
 }
 
-fn settings_for(dir: &Path) -> String {
-    let is_application = Ecosystem::ALL.iter().any(|ecosystem| dir.join(ecosystem.manifest()).is_file());
-    if is_application { SETTINGS.replace("[defaults]\n", DEFAULTS_WITH_REUSE) } else { SETTINGS.to_owned() }
+/// Returns the languages of the application in `dir`. Compiled ones come first, because a package.json beside their
+/// manifest usually belongs to a web page.
+fn languages_in(dir: &Path) -> Vec<Language> {
+    let manifests = [
+        (Language::Rust, cargo::MANIFEST),
+        (Language::Go, go::MANIFEST),
+        (Language::Ts, Ecosystem::JavaScript.manifest()),
+        (Language::Python, Ecosystem::Python.manifest()),
+    ];
+    manifests.into_iter().filter(|(_, manifest)| dir.join(manifest).is_file()).map(|(language, _)| language).collect()
+}
+
+fn settings_for(languages: &[Language]) -> String {
+    if languages.is_empty() { SETTINGS.to_owned() } else { SETTINGS.replace("[defaults]\n", DEFAULTS_WITH_REUSE) }
+}
+
+/// Returns the text of `AGENTS.md`, which has a section for each language of the application, or else for scripts.
+fn agent_guide(dir: &Path, languages: &[Language]) -> String {
+    let mut sections = vec![include_str!("init/guide/start.md")];
+    if languages.contains(&Language::Rust) {
+        sections.push(include_str!("init/guide/rust.md"));
+    }
+    if languages.contains(&Language::Go) {
+        sections.push(include_str!("init/guide/go.md"));
+    }
+    if languages.is_empty() || languages.iter().any(|language| Ecosystem::of(*language).is_some()) {
+        sections.push(include_str!("init/guide/scripts.md"));
+    }
+    sections.push(include_str!("init/guide/end.md"));
+
+    let guide = sections.join("\n");
+    match go::Module::at(dir).sdk_import_path() {
+        Ok(path) => guide.replace(GO_IMPORT_PATH, &path),
+        Err(_) => guide,
+    }
 }
 
 fn exists(path: &Path) -> Failure {
@@ -117,12 +162,14 @@ fn create(path: &Path, text: &str) -> anyhow::Result<bool> {
     }
 }
 
-fn next_commands(dir: Option<&Path>) -> Vec<String> {
+fn next_commands(dir: Option<&Path>, languages: &[Language]) -> Vec<String> {
     let mut commands = Vec::new();
     if let Some(dir) = dir {
         commands.push(format!("cd {}", dir.display()));
     }
-    commands.extend(["jobq plugin new hello --lang ts", "jobq dev"].map(str::to_owned));
+    let language = languages.first().unwrap_or(&Language::Ts);
+    commands.push(format!("jobq plugin new hello --lang {language}"));
+    commands.push("jobq dev".to_owned());
     commands
 }
 
@@ -130,11 +177,11 @@ fn render_text(report: &Report) -> String {
     let mut lines = Vec::new();
     for command in &report.next {
         let comment = match command.as_str() {
-            "jobq dev" => "# start a daemon that prints what each job does",
-            _ if command.starts_with("jobq plugin new") => "# create a handler (or js, python, go, rust)",
+            "jobq dev" => "# build it, and print what each job does",
+            _ if command.starts_with("jobq plugin new") => "# create a handler (rust, go, ts, js, python)",
             _ => "",
         };
-        lines.push(format!("  {command:<36}{comment}").trim_end().to_owned());
+        lines.push(format!("  {command:<37}{comment}").trim_end().to_owned());
     }
     let next = lines.join("\n");
     let bundled = bundled::PLUGINS.map(|plugin| plugin.name).join(", ");

@@ -1,13 +1,13 @@
 //! `jobq deploy`: sends handlers, with their settings and secrets, to a running daemon.
 
-mod bundles;
+mod build;
 mod left_out;
 mod plan;
 mod project;
 
 use std::path::PathBuf;
 
-use self::bundles::Build;
+use self::build::Build;
 use self::plan::Step;
 use self::project::{Project, Secrets};
 use crate::context::Context;
@@ -22,7 +22,7 @@ role `deploy`. The daemon stores each deployment in the database, from where it
 reaches every other daemon.
 
 Without FILE, deploys the whole project: every handler in the plugin directory,
-after bundling those in jobs/, and every schedule. Types and schedules that the
+after building those in jobs/, and every schedule. Types and schedules that the
 project no longer has are left alone. External types aren't deployed, and the
 command fails while a sandboxed version of one still is.
 
@@ -52,7 +52,7 @@ pub(crate) struct Args {
     /// Keep the deployed value of each secret, instead of reading it on this machine
     #[arg(long)]
     keep_secrets: bool,
-    /// Deploy the bundles in the plugin directory as they are, instead of building those of jobs/
+    /// Deploy the files in the plugin directory as they are, instead of building the handlers in jobs/
     #[arg(long)]
     no_build: bool,
 }

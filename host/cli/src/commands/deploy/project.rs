@@ -13,7 +13,7 @@ use jobq_sandbox::plugins::{PluginTypes, extension_of, pin_refusal, stem};
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value};
 
-use super::bundles::{Build, Bundles};
+use super::build::{Build, BuiltFiles};
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output::print_stderr;
@@ -68,7 +68,7 @@ impl Project {
         let source = SettingsFile::read(secrets, context)?;
         let own_type = file.file_stem().unwrap_or_default().to_string_lossy();
         source.refuse_external(job_type.as_ref().map_or(&own_type, |job_type| job_type.as_str()))?;
-        let (bundles, file) = &Bundles::of_file(file, build, &source.settings, context)?;
+        let (built, file) = &BuiltFiles::of_file(file, build, &source.settings, context)?;
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         let Some(own_name) = stem(&name) else {
             return Err(
@@ -78,7 +78,7 @@ impl Project {
 
         let mut job_types = match job_type {
             Some(job_type) => vec![job_type],
-            None => source.types_with_plugin(&name)?,
+            None => source.settings.plugins.types_naming(&name).map(JobType::parse).collect::<Result<_, _>>()?,
         };
         if job_types.is_empty() {
             let parsed = JobType::parse(own_name);
@@ -88,7 +88,7 @@ impl Project {
 
         let mut types = BTreeMap::new();
         for job_type in job_types {
-            types.insert(job_type.clone(), source.deployment(&job_type, file, bundles)?);
+            types.insert(job_type.clone(), source.deployment(&job_type, file, built)?);
         }
         Ok(Self { types, schedules: Vec::new(), external: Vec::new(), has_settings: source.settings.file.is_some() })
     }
@@ -96,7 +96,7 @@ impl Project {
     /// Reads every handler and schedule.
     pub(super) fn whole(build: Build, secrets: Secrets, context: &Context) -> anyhow::Result<Self> {
         let source = SettingsFile::read(secrets, context)?;
-        let bundles = Bundles::of_project(build, &source.settings, context)?;
+        let built = BuiltFiles::of_project(build, &source.settings, context)?;
         if !source.settings.worker.hooks.is_empty() {
             print_stderr("warning: `[hooks]` are not deployed; add them to the daemon's jobq.toml");
         }
@@ -111,7 +111,7 @@ impl Project {
         for name in plugins.names().filter(|name| !job_types.resolve(name).options.is_external) {
             let served = plugins.serving(name).map_err(|why| Failure::new(Code::NotFound, why.message(name)))?;
             let job_type = JobType::parse(name)?;
-            types.insert(job_type.clone(), source.deployment(&job_type, &dir.join(&served.file), &bundles)?);
+            types.insert(job_type.clone(), source.deployment(&job_type, &dir.join(&served.file), &built)?);
         }
 
         let schedules = source.settings.worker.schedules.clone().unwrap_or_default();
@@ -140,25 +140,14 @@ impl SettingsFile {
         Err(Failure::usage(message).hint("to run its new code, restart its workers"))
     }
 
-    /// Returns the types whose `plugin` is the file `name`.
-    fn types_with_plugin(&self, name: &str) -> anyhow::Result<Vec<JobType>> {
-        let mut types = Vec::new();
-        for (job_type, options) in &self.settings.plugins.types {
-            if options.file.as_deref() == Some(name) {
-                types.push(JobType::parse(job_type)?);
-            }
-        }
-        Ok(types)
-    }
-
-    fn deployment(&self, job_type: &JobType, file: &Path, bundles: &Bundles) -> anyhow::Result<Handler> {
+    fn deployment(&self, job_type: &JobType, file: &Path, built: &BuiltFiles) -> anyhow::Result<Handler> {
         if !file.exists() {
             return Err(Failure::new(Code::NotFound, format!("there is no file `{}`", file.display())).into());
         }
         let code = fs::read(file).with_context(|| format!("cannot read `{}`", file.display()))?;
-        let code_digest = bundles.digest_of(file).unwrap_or_else(|| Digest::of(&code));
+        let code_digest = built.digest_of(file).unwrap_or_else(|| Digest::of(&code));
         self.check_digest(job_type, &code)?;
-        bundles.check_is_current(file, &self.settings)?;
+        built.check_is_current(file, &self.settings)?;
 
         let table = self.table_of(job_type);
         let settings = merged(&self.written["defaults"], &table);

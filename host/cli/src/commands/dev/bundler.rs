@@ -8,7 +8,8 @@ use jobq_config::Settings;
 
 use super::changes::{self, POLL_INTERVAL};
 use super::processes::{Process, Processes};
-use crate::commands::plugin::application::{Application, Bundle, Ecosystem, lock_staging};
+use crate::commands::plugin::application::{Application, Ecosystem};
+use crate::commands::plugin::built::{Built, lock_staging};
 use crate::commands::run::dev::{FirstBuild, Phase, Phases};
 use crate::context::Context;
 use crate::exit::{Code, Failure};
@@ -26,10 +27,15 @@ pub(super) fn watch(
     match application.ecosystem {
         Ecosystem::JavaScript => run_watching_bundler(application, first_build, phases, processes, context),
         // Python finds its imports at run time, so a bundle may depend on any file of the application.
-        Ecosystem::Python => changes::watch(&application.root, processes, context, |settings| {
-            let first_build = first_build.take();
-            bundle(application, first_build.is_some(), settings, processes)
-        }),
+        Ecosystem::Python => changes::watch(
+            || vec![application.root.clone()],
+            processes,
+            context,
+            |settings| {
+                let first_build = first_build.take();
+                bundle(application, first_build.is_some(), settings, processes)
+            },
+        ),
     }
 }
 
@@ -96,7 +102,7 @@ fn bundle(application: &Application, is_first: bool, settings: &Settings, proces
     if output.stdout.is_empty() {
         return Ok(());
     }
-    for bundle in Bundle::parse_all(&output.stdout)?.iter().filter(|bundle| bundle.changed) {
+    for bundle in Built::parse_all(&output.stdout)?.iter().filter(|bundle| bundle.changed) {
         bundle.publish()?;
         print_stderr(bundle.summary());
     }

@@ -1,5 +1,6 @@
-//! Repeats a build whenever a file of its directory changes.
+//! Repeats a build whenever one of its sources changes.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -24,24 +25,31 @@ const WATCHING: &str = "watching the project in";
 /// How much of a file is searched for the `WATCHING` line, which may follow the daemon's first lines.
 const LOG_START_BYTES: u64 = 16 << 10;
 
-/// Calls `build` now and after every change in `dir`, until `processes` is stopped.
+/// Calls `build` now and after every change in the directories that `dirs` returns, until `processes` is stopped.
 pub(super) fn watch(
-    dir: &Path,
+    dirs: impl Fn() -> Vec<PathBuf>,
     processes: &Processes,
     context: &Context,
     mut build: impl FnMut(&Settings) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
-    print_stderr(format!("{WATCHING} {}", dir.display()));
+    let current_dir = std::env::current_dir().unwrap_or_default();
     let (mut settings, _) = context.load_valid_parts()?;
+    let mut announced = BTreeSet::new();
     loop {
+        for dir in dirs() {
+            if announced.insert(dir.clone()) {
+                print_stderr(format!("{WATCHING} {}", dir.display()));
+            }
+        }
         let outputs = output_dirs(&settings);
-        let sources = Sources::scan(dir, &outputs);
+        let scan = || Sources::scan_all(&dirs(), &outputs);
+        let sources = scan();
         if let Err(error) = build(&settings) {
             exit::report(&error);
         }
 
-        let Some(changed) = wait_for_change(dir, &outputs, &sources, processes) else { return Ok(()) };
-        print_stderr(format!("{} changed", changed.strip_prefix(dir).unwrap_or(&changed).display()));
+        let Some(changed) = wait_for_change(scan, &sources, processes) else { return Ok(()) };
+        print_stderr(format!("{} changed", changed.strip_prefix(&current_dir).unwrap_or(&changed).display()));
         if let Ok((current, _)) = context.load_valid_parts() {
             settings = current;
         }
@@ -59,11 +67,11 @@ pub(super) fn output_dirs(settings: &Settings) -> Vec<PathBuf> {
 
 /// Blocks until the files differ from `built`, the snapshot taken for the last build, and have stopped changing.
 /// Returns the path of one changed file, or `None` if `processes` is stopped first.
-fn wait_for_change(dir: &Path, outputs: &[PathBuf], built: &Sources, processes: &Processes) -> Option<PathBuf> {
-    let mut previous = Sources::scan(dir, outputs);
+fn wait_for_change(scan: impl Fn() -> Sources, built: &Sources, processes: &Processes) -> Option<PathBuf> {
+    let mut previous = scan();
     while !processes.is_stopped() {
         thread::sleep(POLL_INTERVAL);
-        let current = Sources::scan(dir, outputs);
+        let current = scan();
         if current == previous
             && let Some(changed) = current.changed_since(built).find(|path| !is_own_log(path))
         {

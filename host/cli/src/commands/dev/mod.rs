@@ -2,16 +2,14 @@
 
 mod bundler;
 mod changes;
+mod components;
 mod env_file;
 mod processes;
-mod project;
 mod worker;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
-
-use jobq_config::Settings;
 
 use self::processes::Processes;
 use super::plugin::application::{Application, Ecosystem, HANDLER_DIR, HandlerFile};
@@ -28,10 +26,9 @@ Runs a daemon as `jobq run` does, and prints each attempt's log and outcome when
 the attempt ends. Scripts in the plugin directory are reloaded when you save
 them, and need no build.
 
-If DIR holds an application's JavaScript, TypeScript or Python handlers, they are
-bundled again when their sources change. If DIR is a project in another language,
-it is rebuilt when one of its files changes, and its plugin is copied to the
-plugin directory. After a failed build, the previous version keeps serving.
+The handlers in DIR are built as by `jobq plugin build`: before the daemon
+starts, and again when their sources change. After a failed build, the previous
+version keeps serving.
 
 The handlers of external types run in a worker, which this command starts with
 your Node or Python, and restarts when a source file changes. The worker gets
@@ -43,36 +40,36 @@ variables that are already set.
 Examples:
   jobq dev
   jobq dev src/handlers
-  jobq dev resize  # a project from `jobq plugin new resize --lang rust`";
+  jobq dev resize  # build only the component jobs/resize";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The directory to build [default: jobs/ in an application, or the current directory if it is a project]
+    /// A directory of handlers, or that of one component [default: jobs/]
     #[arg(value_name = "DIR")]
     dir: Option<PathBuf>,
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let target = Target::find(args.dir.as_deref())?;
     let (settings, _) = context.load_valid_parts()?;
+    let target = Target::find(args.dir.as_deref(), &settings)?;
     let Some(settings_file) = &settings.file else {
         let failure = Failure::new(Code::NotFound, "there is no jobq.toml here");
         return Err(failure.hint("create one with `jobq init`, or name one with `--config`").into());
     };
     env_file::load(settings_file)?;
-    if args.dir.is_none() {
+    if args.dir.is_some() {
+        target.check_manifests(&settings)?;
+    } else {
         note_unwatched_handlers();
     }
     let listening = Listening::start()?;
 
     let dev = Dev::default();
-    let watchers = match target {
-        Some(Target::Applications(applications)) => {
-            applications.into_iter().flat_map(|application| watch_application(application, &dev, context)).collect()
-        }
-        Some(Target::Project(project)) => vec![watch_project(project.dir, &dev, context)],
-        None => Vec::new(),
-    };
+    let mut watchers = Vec::new();
+    for application in target.applications() {
+        watchers.extend(watch_application(application, &dev, context));
+    }
+    watchers.push(watch_components(target, &dev, context));
     let served = run::run_as(Role::Dev(dev), listening, context);
     let watched: Vec<_> = watchers.into_iter().map(Watcher::stop).collect();
     watched.into_iter().collect::<anyhow::Result<()>>().and(served)
@@ -114,12 +111,10 @@ fn watch_application(application: Application, dev: &Dev, context: &Context) -> 
     [workers, bundles]
 }
 
-fn watch_project(dir: PathBuf, dev: &Dev, context: &Context) -> Watcher {
+fn watch_components(target: Target, dev: &Dev, context: &Context) -> Watcher {
+    let first_build = dev.first_build();
     let context = context.clone();
-    Watcher::start(dev, move |processes| {
-        let build = |settings: &Settings| project::build_and_deploy(&dir, &settings.plugins.dir, processes);
-        changes::watch(&dir, processes, &context, build)
-    })
+    Watcher::start(dev, move |processes| components::watch(&target, first_build, processes, &context))
 }
 
 /// A thread that starts processes whenever sources change.

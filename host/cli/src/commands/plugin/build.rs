@@ -1,21 +1,19 @@
-//! `jobq plugin build`: bundles an application's handlers, or builds a project in another language.
+//! `jobq plugin build`: builds a project's handlers into the plugin directory. `jobq dev` and `jobq deploy` share this.
 
-use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::Context as _;
-use bytesize::ByteSize;
 use jobq_config::Settings;
 use jobq_queue::Digest;
 use jobq_sandbox::Sandbox;
 use jobq_sandbox::plugins::Cache;
-use serde::{Deserialize, Serialize};
 
-use super::application::{Application, Bundle, LoadRecord, Loaded, lock_staging};
+use super::application::Application;
+use super::built::{Built, LoadRecord, Loaded, ignore_built, lock_staging};
+use super::component::go;
 use super::plugin_file::{FileArgs, PluginFile};
-use super::project::{Outputs, Project, STATE_DIR, build_command, lock, refresh_sdk};
 use super::target::Target;
 use crate::context::Context;
 use crate::exit::{self, Code, Failure};
@@ -23,17 +21,20 @@ use crate::print::output::{self, print_stderr};
 
 /// The text that follows the options in `--help`.
 pub(super) const HELP: &str = "\
-In an application with a package.json or a pyproject.toml, bundles each handler
-in DIR with its dependencies, checks that it loads, and writes it to the plugin
-directory: as `NAME.js` for JavaScript and TypeScript, or `NAME.pyz` for Python.
-Subdirectories, tests and files whose names start with `_` aren't handlers. This
-needs Node or Python. It skips the handlers of external types, and adds the
-bundles to the plugin directory's `.gitignore`. If the npm package jobq-sdk is
-installed, it declares the job types in DIR/jobq.d.ts, but doesn't check types.
+Builds each handler in DIR, checks that it loads, writes it to the plugin
+directory, and adds it to that directory's `.gitignore`. If a handler fails, its
+previous version stays. Names that start with `_` aren't handlers.
 
-In a project that `jobq plugin new` created for another language, writes
-`NAME.wasm` to the project's directory. It first updates the project's copy of
-the SDK to match this version of jobq, and keeps any replaced files in `.jobq/`.
+A subdirectory NAME becomes `NAME.wasm` if it is a Rust `cdylib` or binary, a Go
+`package main`, or a template for C or Zig, or if it has a `build.sh` that writes
+a `.wasm` file beside itself. The project's copy of the SDK is first updated to
+match this version of jobq, and any replaced files are kept in `.jobq/`.
+
+A JavaScript or TypeScript file is bundled with its dependencies as `NAME.js`,
+and a Python file as `NAME.pyz`. That needs a package.json and Node, or a
+pyproject.toml and Python. Tests and the handlers of external types are skipped.
+If the npm package jobq-sdk is installed, the job types are declared in
+DIR/jobq.d.ts, but types aren't checked.
 
 Missing tools are installed without root access: from npm or PyPI into
 `~/.cache/jobq-tools`, or with rustup. Exits with 5 if the build fails.
@@ -41,7 +42,7 @@ Missing tools are installed without root access: from npm or PyPI into
 Examples:
   jobq plugin build
   jobq plugin build src/handlers
-  jobq plugin new resize --lang rust && jobq plugin build resize";
+  jobq plugin build resize  # only the component jobs/resize";
 
 /// The shortest time per attempt that a note about top-level code mentions.
 const MIN_REPORTED_COST: Duration = Duration::from_millis(20);
@@ -51,72 +52,71 @@ const REUSE_HINT: &str = "hint: each attempt repeats that code, with its imports
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The directory to build [default: jobs/ in an application, or the current directory if it is a project]
+    /// A directory of handlers, or that of one component [default: jobs/]
     #[arg(value_name = "DIR")]
     dir: Option<PathBuf>,
 }
 
-/// The JSON report of a project's build.
-#[derive(Debug, Deserialize, Serialize)]
-pub(crate) struct Built {
-    /// The path of the `.wasm` file, relative to the project.
-    pub(crate) file: String,
-    language: String,
-    bytes: u64,
-    duration_ms: u128,
-}
-
-impl Built {
-    pub(crate) fn summary(&self) -> String {
-        let seconds = self.duration_ms as f64 / 1000.0;
-        format!("built {} ({}) in {seconds:.1}s", self.file, ByteSize::b(self.bytes).display().si())
-    }
-}
-
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    match Target::find(args.dir.as_deref())?.ok_or_else(nothing_to_build)? {
-        Target::Applications(applications) => {
-            let bundles = bundle_all(&applications, context)?;
-            let summaries = || bundles.iter().map(Bundle::summary).collect::<Vec<_>>().join("\n");
-            output::many(context.format(), &bundles, summaries)?;
-        }
-        Target::Project(project) => {
-            let built = build(&project)?;
-            output::one(context.format(), &built, || built.summary())?;
-        }
+    let settings = context.settings()?;
+    let target = Target::find(args.dir.as_deref(), &settings)?;
+    // An application may use only the SDK's client, and have no handler in Go.
+    if let Some(module) = go::Module::containing(&target.dir).filter(go::Module::has_sdk) {
+        module.refresh_sdk()?;
     }
+
+    target.check_manifests(&settings)?;
+    target.warn_about_orphans(&settings.plugins.dir);
+    if target.components().is_empty() && !target.applications().iter().any(Application::has_handlers) {
+        return Err(nothing_to_build(args.dir.as_deref()).into());
+    }
+    let built = build_all(&target, &settings, context)?;
+    output::many(context.format(), &built, || built.iter().map(Built::summary).collect::<Vec<_>>().join("\n"))?;
     Ok(Code::Ok)
 }
 
-fn nothing_to_build() -> Failure {
-    let message = "the current directory is not a plugin project, and an application needs both a jobs/ directory \
-                   and a package.json or pyproject.toml beside it";
-    Failure::new(Code::NotFound, message).hint(
-        "name the directory to build, or create a handler with `jobq plugin new NAME --lang LANGUAGE`; \
+fn nothing_to_build(dir: Option<&Path>) -> Failure {
+    let dir = dir.unwrap_or(Path::new("jobs/"));
+    Failure::new(Code::NotFound, format!("there are no handlers in `{}`", dir.display())).hint(
+        "run this beside jobq.toml, or create a handler with `jobq plugin new NAME --lang LANGUAGE`; \
          a script in the plugin directory needs no build",
     )
 }
 
-/// Bundles the handlers of `applications` into the plugin directory.
-pub(crate) fn bundle_all(applications: &[Application], context: &Context) -> anyhow::Result<Vec<Bundle>> {
-    let settings = context.settings()?;
-    let _lock = lock_staging(&settings.plugins.dir)?;
-    let mut bundles = Vec::new();
-    for application in applications {
-        bundles.extend(bundle(application, &settings)?);
+/// Builds the handlers of `target` into the plugin directory. A component that fails doesn't hold up the others.
+pub(crate) fn build_all(target: &Target, settings: &Settings, context: &Context) -> anyhow::Result<Vec<Built>> {
+    let components = target.components();
+    let mut applications = target.applications();
+    applications.retain(Application::has_handlers);
+    if components.is_empty() && applications.is_empty() {
+        return Ok(Vec::new());
     }
-    publish_bundles(&mut bundles, &settings, context)?;
-    Ok(bundles)
+
+    let plugin_dir = &settings.plugins.dir;
+    let _lock = lock_staging(plugin_dir)?;
+    let mut built = Vec::new();
+    for application in &applications {
+        built.extend(bundle(application, settings)?);
+    }
+    let mut failures = Vec::new();
+    for component in &components {
+        match component.build(|output| Built::stage_component(output, plugin_dir.join(component.dir.plugin_name()))) {
+            Ok(file) => built.push(file),
+            Err(error) => failures.push(error),
+        }
+    }
+    failures.extend(publish_all(&mut built, settings, context).err());
+    ignore_built(plugin_dir, []).with_context(|| format!("cannot write to `{}`", plugin_dir.display()))?;
+
+    let Some(last) = failures.pop() else { return Ok(built) };
+    for error in &failures {
+        exit::report(error);
+    }
+    Err(last)
 }
 
-fn bundle(application: &Application, settings: &Settings) -> anyhow::Result<Vec<Bundle>> {
-    let handlers = application.handlers();
-    if handlers.is_empty() {
-        let message = format!("there are no handlers in `{}`", application.handler_dir.display());
-        let hint = "create one with `jobq plugin new NAME --lang LANGUAGE`; tests and files named `_*` aren't handlers";
-        return Err(Failure::new(Code::Problems, message).hint(hint).into());
-    }
-    for handler in handlers.iter().filter(|handler| handler.is_external(settings)) {
+fn bundle(application: &Application, settings: &Settings) -> anyhow::Result<Vec<Built>> {
+    for handler in application.handlers().iter().filter(|handler| handler.is_external(settings)) {
         print_stderr(format!("skipped {}, because its type is external", handler.file_name()));
     }
     application.write_declarations(settings)?;
@@ -125,21 +125,23 @@ fn bundle(application: &Application, settings: &Settings) -> anyhow::Result<Vec<
     if !output.status.success() {
         return Err(Failure::new(Code::Problems, "the build failed").into());
     }
-    Bundle::parse_all(&output.stdout)
+    Built::parse_all(&output.stdout)
 }
 
-/// Loads each bundle as a daemon would, which runs its top-level code, and publishes it if that succeeds.
-fn publish_bundles(bundles: &mut [Bundle], settings: &Settings, context: &Context) -> anyhow::Result<()> {
+/// Loads each file as a daemon would, which runs a script's top-level code, and publishes it if that succeeds.
+fn publish_all(files: &mut [Built], settings: &Settings, context: &Context) -> anyhow::Result<()> {
     let sandbox = settings.sandbox(1)?;
     let cache = Cache::open(&settings.plugins.cache);
     let mut failed = 0;
     let mut needs_reuse = false;
-    for bundle in &mut *bundles {
-        let plugin = PluginFile::of(&FileArgs { file: bundle.location().to_owned(), job_type: None }, context);
-        match plugin.and_then(|plugin| publish_bundle(bundle, &plugin, &sandbox, &cache)) {
+    for built in &mut *files {
+        let name = built.file.file_name().unwrap_or_default().to_string_lossy();
+        let job_type = settings.plugins.types_naming(&name).next().map(str::to_owned);
+        let plugin = PluginFile::of(&FileArgs { file: built.location().to_owned(), job_type }, context);
+        match plugin.and_then(|plugin| publish(built, &plugin, &sandbox, &cache)) {
             Ok(repeats_code) => needs_reuse |= repeats_code,
             Err(error) => {
-                bundle.discard();
+                built.discard();
                 exit::report(&error);
                 failed += 1;
             }
@@ -149,28 +151,28 @@ fn publish_bundles(bundles: &mut [Bundle], settings: &Settings, context: &Contex
         print_stderr(REUSE_HINT);
     }
     if failed > 0 {
-        let failure = Failure::new(Code::Problems, format!("{failed} of {} bundles cannot be loaded", bundles.len()));
+        let failure = Failure::new(Code::Problems, format!("{failed} of {} plugins cannot be loaded", files.len()));
         return Err(failure.hint("their files in the plugin directory weren't changed").into());
     }
     Ok(())
 }
 
-/// Returns whether every attempt of the bundle repeats top-level code.
-fn publish_bundle(bundle: &mut Bundle, plugin: &PluginFile, sandbox: &Sandbox, cache: &Cache) -> anyhow::Result<bool> {
-    let Loaded { digest, note } = load_once(bundle, plugin, sandbox, cache)?;
-    bundle.publish()?;
-    bundle.digest = Some(Digest(digest));
+/// Returns whether every attempt of the plugin repeats top-level code.
+fn publish(built: &mut Built, plugin: &PluginFile, sandbox: &Sandbox, cache: &Cache) -> anyhow::Result<bool> {
+    let Loaded { digest, note } = load_once(built, plugin, sandbox, cache)?;
+    built.publish()?;
+    built.digest = Some(Digest(digest));
 
     let Some(note) = note else { return Ok(false) };
     let is_reused = plugin.type_options.reuse;
-    print_stderr(format!("note: {}: {}{}", bundle.file.display(), note.text(is_reused), cost_clause(note.cost)));
+    print_stderr(format!("note: {}: {}{}", built.file.display(), note.text(is_reused), cost_clause(note.cost)));
     Ok(!is_reused)
 }
 
-/// Loads a bundle, unless an earlier build has.
-fn load_once(bundle: &Bundle, plugin: &PluginFile, sandbox: &Sandbox, cache: &Cache) -> anyhow::Result<Loaded> {
-    let file = bundle.file.display();
-    let record = LoadRecord::of(bundle, &plugin.load_options(), sandbox.options());
+/// Loads a file, unless an earlier build has.
+fn load_once(built: &Built, plugin: &PluginFile, sandbox: &Sandbox, cache: &Cache) -> anyhow::Result<Loaded> {
+    let file = built.file.display();
+    let record = LoadRecord::of(built, &plugin.load_options(), sandbox.options());
     let record = record.with_context(|| format!("cannot read `{file}`"))?;
     if let Some(loaded) = record.read() {
         return Ok(loaded);
@@ -180,7 +182,7 @@ fn load_once(bundle: &Bundle, plugin: &PluginFile, sandbox: &Sandbox, cache: &Ca
     let version =
         version.map_err(|error| Failure::new(Code::Problems, format!("`{file}` cannot be loaded: {error}")))?;
     let loaded = Loaded { digest: version.digest(), note: version.plugin().note().cloned() };
-    // Without a record, the next build only loads the bundle again.
+    // Without a record, the next build only loads the file again.
     _ = record.write(&loaded);
     Ok(loaded)
 }
@@ -188,23 +190,4 @@ fn load_once(bundle: &Bundle, plugin: &PluginFile, sandbox: &Sandbox, cache: &Ca
 /// The cost is the difference between two measurements, so a small one says nothing.
 fn cost_clause(cost: Duration) -> String {
     if cost < MIN_REPORTED_COST { String::new() } else { format!(", which takes roughly {} ms", cost.as_millis()) }
-}
-
-/// Updates the project's copy of the SDK, and then builds `project`.
-fn build(project: &Project) -> anyhow::Result<Built> {
-    let started = Instant::now();
-    let _lock = lock(&project.dir).with_context(|| format!("cannot write to `{STATE_DIR}`"))?;
-    if let Some(backup) = refresh_sdk(project)? {
-        print_stderr(format!("updated the SDK; the files that it replaced are in {}", backup.display()));
-    }
-
-    let outputs = Outputs::scan(project);
-    let status = build_command(project)?.status().context("cannot start the build")?;
-    if !status.success() {
-        return Err(Failure::new(Code::Problems, format!("the build of `{}` failed", project.name)).into());
-    }
-
-    let file = outputs.find_plugin(project)?;
-    let bytes = fs::metadata(project.dir.join(&file)).with_context(|| format!("cannot read `{file}`"))?.len();
-    Ok(Built { file, language: project.language.to_string(), bytes, duration_ms: started.elapsed().as_millis() })
 }

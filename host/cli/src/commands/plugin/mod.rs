@@ -4,7 +4,9 @@ mod add;
 pub(super) mod application;
 mod attempt;
 pub(super) mod build;
+pub(super) mod built;
 mod cases;
+pub(super) mod component;
 mod crash;
 mod follow_ups;
 mod inspect;
@@ -30,7 +32,7 @@ pub(crate) enum Command {
     /// Create a new handler from a template
     #[command(after_help = new::HELP)]
     New(new::Args),
-    /// Bundle an application's handlers, or build a plugin project
+    /// Build a project's handlers into the plugin directory
     #[command(after_help = build::HELP)]
     Build(build::Args),
     /// Run a plugin locally, without a daemon

@@ -1,5 +1,6 @@
 //! `jobq plugin new`: creates a working handler from a template in the binary.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
@@ -7,9 +8,11 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use serde::Serialize;
 
-use super::application::{Application, Ecosystem};
+use super::application::{Application, Ecosystem, HANDLER_DIR, is_hidden_or_shared};
+use super::component::{cargo, go};
 use super::project::Language;
-use super::project::template::{self, TemplateFile};
+use super::project::template::{self, GO_IMPORT_PATH, GO_SDK, TemplateFile};
+use super::target::project_root;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output;
@@ -21,8 +24,13 @@ directory has a package.json or a pyproject.toml, and otherwise in the plugin
 directory, where it needs no build. For types and tests, install the package
 jobq-sdk.
 
-For other languages, creates a directory with a working handler and a README
-that explains the project. Nothing is downloaded until you build it.
+For other languages, creates the directory jobs/NAME with a working handler. A
+Rust handler joins the surrounding Cargo workspace, and a Go handler the
+surrounding module, which gets one copy of the SDK. If there is none, it is
+created. Nothing is downloaded until you build.
+
+To build the handlers in another directory than jobs/, name it in `jobq plugin
+build` and `jobq dev`, and deploy with `--no-build`.
 
 Examples:
   jobq plugin new hello --lang ts
@@ -43,7 +51,7 @@ pub(crate) struct Args {
     /// Create a command-line program that reads its payload from stdin and writes its result to stdout
     #[arg(long)]
     program: bool,
-    /// The directory to create the project or the script in
+    /// The directory to create the handler in [default: jobs/]
     #[arg(long, value_name = "PARENT")]
     dir: Option<PathBuf>,
 }
@@ -51,7 +59,9 @@ pub(crate) struct Args {
 /// The JSON report of what was created.
 #[derive(Debug, Serialize)]
 struct Report {
+    /// The directory that has the handler's sources.
     dir: String,
+    /// The files and directories that were created or changed.
     files: Vec<String>,
     next: Vec<String>,
 }
@@ -71,21 +81,68 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let files = template::files(language, args.program, &args.name);
     let report = match (&files[..], Ecosystem::of(language)) {
         ([script], Some(ecosystem)) => new_script(args, ecosystem, script, context)?,
-        _ => new_project(args, &files)?,
+        _ => new_component(args, files, context)?,
     };
     output::one(context.format(), &report, || render_text(&report))?;
     Ok(Code::Ok)
 }
 
-fn new_project(args: &Args, files: &[TemplateFile]) -> anyhow::Result<Report> {
-    let name = &args.name;
-    let target = args.dir.as_ref().map_or(PathBuf::from(name), |parent| parent.join(name));
-    create(args.dir.as_deref().unwrap_or(Path::new(".")), &target, files)?;
+fn new_component(args: &Args, mut files: Vec<TemplateFile>, context: &Context) -> anyhow::Result<Report> {
+    if is_hidden_or_shared(&args.name) {
+        let failure = Failure::usage(format!("the name of a component cannot start with `_`: `{}`", args.name));
+        return Err(failure.hint("such a directory holds shared code, and isn't built").into());
+    }
+    let settings = context.settings()?;
+    let current_dir = std::env::current_dir().context("cannot read the current directory")?;
+    let project = project_root(&settings)?;
+    let parent = args.dir.clone().unwrap_or_else(|| project.join(HANDLER_DIR));
+    fs::create_dir_all(&parent).with_context(|| format!("cannot create `{}`", parent.display()))?;
+    let parent = parent.canonicalize().with_context(|| format!("cannot read `{}`", parent.display()))?;
+    let dir = parent.join(&args.name);
+    let shown = |path: &Path| path.strip_prefix(&current_dir).unwrap_or(path).display().to_string();
+    if is_taken(&dir) {
+        return Err(taken(&shown(&dir)).into());
+    }
 
-    let dir = target.display().to_string();
-    let try_it = format!("jobq plugin run {name}.wasm {PAYLOAD}");
-    let next = vec![format!("cd {dir}"), "jobq plugin build".to_owned(), try_it];
-    Ok(Report { dir, files: files.iter().map(|file| file.path.clone()).collect(), next })
+    // Where a new workspace or module goes.
+    let new_root = if parent.starts_with(&project) { &project } else { &parent };
+    let mut paths = Vec::new();
+    match args.lang {
+        Language::Rust => {
+            let workspace =
+                cargo::Workspace::containing(&parent).unwrap_or(cargo::Workspace { root: new_root.clone() });
+            let kind = if args.program { cargo::Kind::Program } else { cargo::Kind::Handler };
+            paths.extend(workspace.add_member(&dir, kind)?.iter().map(|path| workspace.root.join(path)));
+        }
+        Language::Go => {
+            let module = go::Module::containing(&parent).unwrap_or(go::Module::at(new_root));
+            if module.create()? {
+                paths.push(module.root.join(go::MANIFEST));
+            }
+            if !args.program && module.refresh_sdk()? {
+                paths.push(module.root.join(GO_SDK));
+            }
+            let import_path = module.sdk_import_path()?;
+            files = files.into_iter().map(|file| file.replace(GO_IMPORT_PATH, &import_path)).collect();
+        }
+        _ => {}
+    }
+    if args.lang != Language::Rust
+        && let Some(workspace) = cargo::Workspace::containing(&parent)
+        && workspace.exclude_from_glob(&dir)?
+    {
+        paths.push(workspace.root.join(cargo::MANIFEST));
+    }
+    create(&parent, &dir, &files)?;
+    let top_level: BTreeSet<&str> = files.iter().map(TemplateFile::root).collect();
+    paths.extend(top_level.iter().map(|name| dir.join(name)));
+
+    let is_default = parent == project.join(HANDLER_DIR);
+    let build = if is_default { String::new() } else { format!(" {}", shown(&parent)) };
+    let plugin = settings.plugins.dir.join(format!("{}.wasm", args.name));
+    let next = vec![format!("jobq plugin build{build}"), format!("jobq plugin run {} {PAYLOAD}", plugin.display())];
+    let listed = |path: &PathBuf| format!("{}{}", shown(path), if path.is_dir() { "/" } else { "" });
+    Ok(Report { dir: shown(&dir), files: paths.iter().map(listed).collect(), next })
 }
 
 fn new_script(args: &Args, ecosystem: Ecosystem, script: &TemplateFile, context: &Context) -> anyhow::Result<Report> {
@@ -115,19 +172,11 @@ fn new_script(args: &Args, ecosystem: Ecosystem, script: &TemplateFile, context:
         }
         _ => vec![format!("jobq plugin run {} {PAYLOAD}", path.display())],
     };
-    Ok(Report { dir: dir.display().to_string(), files: vec![script.path.clone()], next })
+    Ok(Report { dir: dir.display().to_string(), files: vec![path.display().to_string()], next })
 }
 
 /// Creates all files in a temporary directory and renames that to the target, so that a failure leaves nothing behind.
 fn create(parent: &Path, target: &Path, files: &[TemplateFile]) -> anyhow::Result<()> {
-    if !parent.is_dir() {
-        let failure = Failure::new(Code::NotFound, format!("there is no directory `{}`", parent.display()));
-        return Err(failure.hint("create it first, or choose another one with `--dir`").into());
-    }
-    if is_taken(target) {
-        return Err(taken(target).into());
-    }
-
     let temporary = tempfile::Builder::new().prefix(".jobq-new-").tempdir_in(parent);
     let temporary = temporary.with_context(|| format!("cannot write to `{}`", parent.display()))?;
     let dir = temporary.path().join("plugin");
@@ -136,7 +185,7 @@ fn create(parent: &Path, target: &Path, files: &[TemplateFile]) -> anyhow::Resul
     }
 
     match fs::rename(&dir, target) {
-        Err(error) if is_taken(target) => Err(anyhow::Error::from(error).context(taken(target))),
+        Err(error) if is_taken(target) => Err(anyhow::Error::from(error).context(taken(&target.display().to_string()))),
         moved => moved.with_context(|| format!("cannot create `{}`", target.display())),
     }
 }
@@ -148,15 +197,13 @@ fn is_taken(target: &Path) -> bool {
     !is_empty_dir
 }
 
-fn taken(target: &Path) -> Failure {
-    let failure = Failure::new(Code::Conflict, format!("`{}` exists and is not an empty directory", target.display()));
+fn taken(target: &str) -> Failure {
+    let failure = Failure::new(Code::Conflict, format!("`{target}` exists and is not an empty directory"));
     failure.hint("nothing was changed; choose another name, or another directory with `--dir`")
 }
 
 fn render_text(report: &Report) -> String {
-    let mut entries: Vec<_> = report.files.iter().filter_map(|path| path.split_inclusive('/').next()).collect();
-    entries.dedup();
-    format!("created in {}:\n  {}\n\nnext:\n  {}", report.dir, entries.join("\n  "), report.next.join("\n  "))
+    format!("wrote:\n  {}\n\nnext:\n  {}", report.files.join("\n  "), report.next.join("\n  "))
 }
 
 #[cfg(test)]

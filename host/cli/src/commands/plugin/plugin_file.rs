@@ -145,8 +145,7 @@ fn job_type(args: &FileArgs, settings: &Settings) -> Result<JobType, Failure> {
             .hint("choose the type whose limits and grants apply with `--type NAME`")
     })?;
 
-    let served = settings.plugins.types.iter().filter(|(_, options)| options.file.as_deref() == Some(&*name));
-    let served: Vec<_> = served.map(|(other, _)| format!("`{other}`")).collect();
+    let served: Vec<_> = settings.plugins.types_naming(&name).map(|other| format!("`{other}`")).collect();
     if !settings.resolve(job_type.as_str()).has_table() && !served.is_empty() {
         let types = served.join(", ");
         print_stderr(format!(

@@ -35,7 +35,7 @@ impl Phases {
     }
 }
 
-/// The daemon doesn't start until this is dropped, so that it neither misses bundles nor runs outdated ones.
+/// The daemon doesn't start until this is dropped, so that it neither misses plugins nor runs outdated ones.
 pub(crate) type FirstBuild = TaskTrackerToken;
 
 #[derive(Default)]

@@ -129,8 +129,7 @@ fn plugins() -> Vec<Example> {
     let inspect = "`form` is `component` or `core module`, and `kind` is `handler`, `http handler` or `program`. \
         `access.is` is `granted`, `missing`, `denied` (no setting can grant it) or `free`, which has no `by`.";
     let built = serde_json::from_str(&plugin_build::build(&plugin_build::project()).stdout).unwrap();
-    let build = "In a JavaScript application, it prints one object for each bundle instead, with `file`, `bytes` and \
-        `changed`, which is false if the file was up to date.";
+    let build = "`changed` is false if the file was up to date.";
     let add = "`settings` is the text appended to `jobq.toml`, or `null` if the type already had a section.";
     vec![
         example(&["plugin inspect"], inspected, inspect),

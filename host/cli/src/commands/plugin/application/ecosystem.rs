@@ -13,7 +13,7 @@ pub(crate) enum Ecosystem {
 impl Ecosystem {
     pub(crate) const ALL: [Self; 2] = [Self::JavaScript, Self::Python];
 
-    /// Returns `None` for a language whose handlers are compiled projects.
+    /// Returns `None` for a language whose handlers are components.
     pub(crate) fn of(language: Language) -> Option<Self> {
         match language {
             Language::Js | Language::Ts => Some(Self::JavaScript),

@@ -26,8 +26,7 @@ impl HandlerFile {
 
     fn parse(name: &str, ecosystem: Ecosystem) -> Option<Self> {
         let (stem, extension) = name.rsplit_once('.')?;
-        let is_hidden_or_shared = name.starts_with(['.', '_']);
-        if is_hidden_or_shared || !ecosystem.extensions().contains(&extension) || is_for_tools(stem, ecosystem) {
+        if is_hidden_or_shared(name) || !ecosystem.extensions().contains(&extension) || is_for_tools(stem, ecosystem) {
             return None;
         }
         Some(Self { job_type: stem.to_owned(), extension: extension.to_owned() })
@@ -40,6 +39,11 @@ impl HandlerFile {
     pub(crate) fn is_external(&self, settings: &Settings) -> bool {
         settings.resolve(&self.job_type).options.is_external
     }
+}
+
+/// Whether the name of a file or directory among the handlers says that it isn't one.
+pub(crate) fn is_hidden_or_shared(name: &str) -> bool {
+    name.starts_with(['.', '_'])
 }
 
 /// Whether a file is a test or holds type declarations.

@@ -1,13 +1,10 @@
 //! An application: one package.json or pyproject.toml, and a directory of handlers. Each is bundled into a script, or
 //! run by a worker if its type is external.
 
-mod bundle;
 mod declarations;
 mod ecosystem;
 mod handlers;
 mod javascript;
-mod load_record;
-mod plugin_dir;
 mod python;
 
 use std::fs;
@@ -17,15 +14,13 @@ use std::process::Command;
 use anyhow::Context as _;
 use jobq_config::Settings;
 
-pub(crate) use self::bundle::{Bundle, lock_staging};
 pub(crate) use self::ecosystem::Ecosystem;
-pub(crate) use self::handlers::HandlerFile;
-pub(crate) use self::load_record::{LoadRecord, Loaded};
-pub(crate) use self::plugin_dir::is_bundle;
+pub(crate) use self::handlers::{HandlerFile, is_hidden_or_shared};
+use super::built::{ignore_built, is_built};
 use crate::exit::{Code, Failure};
 use crate::print::output::print_stderr;
 
-/// Where an application keeps its handlers, unless a command is given another directory.
+/// Where a project keeps its handlers, unless a command is given another directory.
 pub(crate) const HANDLER_DIR: &str = "jobs";
 
 #[derive(Clone, Debug)]
@@ -55,8 +50,12 @@ impl Application {
         HandlerFile::all_in(&self.handler_dir, self.ecosystem)
     }
 
+    pub(crate) fn has_handlers(&self) -> bool {
+        !self.handlers().is_empty()
+    }
+
     /// Prepares the plugin directory for a build, and returns the command that bundles the sandboxed handlers, or `None`
-    /// if there are none. The command prints a JSON array of [`Bundle`]s.
+    /// if there are none. The command prints a JSON array of [`Built`](super::built::Built) files.
     pub(crate) fn bundler(&self, settings: &Settings) -> anyhow::Result<Option<Command>> {
         let dir = &settings.plugins.dir;
         if dir.canonicalize().is_ok_and(|dir| dir == self.handler_dir) {
@@ -70,14 +69,14 @@ impl Application {
             self.handlers().into_iter().partition(|it| it.is_external(settings));
 
         // If its type returned to the sandbox, an old bundle would run jobs until it is rebuilt.
-        for file in external.iter().map(|handler| dir.join(bundle_name(handler))).filter(|file| is_bundle(file)) {
+        for file in external.iter().map(|handler| dir.join(bundle_name(handler))).filter(|file| is_built(file)) {
             fs::remove_file(&file).with_context(|| format!("cannot delete `{}`", file.display()))?;
             print_stderr(format!("deleted {}, because its type is external", file.display()));
         }
         if sandboxed.is_empty() {
             return Ok(None);
         }
-        let ignored = plugin_dir::ignore_bundles(dir, sandboxed.iter().map(bundle_name));
+        let ignored = ignore_built(dir, sandboxed.iter().map(bundle_name));
         ignored.with_context(|| format!("cannot write to `{}`", dir.display()))?;
 
         let mut command = match self.ecosystem {

@@ -10,10 +10,16 @@ use std::{fs, io};
 
 use walkdir::{DirEntry, WalkDir};
 
-use super::{STATE_DIR, is_generated};
+use super::STATE_DIR;
 
 /// Directories at the top of a project that hold build output or installed packages.
-const IGNORED_DIRS: [&str; 3] = ["build", "venv", "zig-out"];
+const IGNORED_DIRS: [&str; 4] = ["build", "target", "venv", "zig-out"];
+
+/// The file that marks a directory as a cache, such as Cargo's `target/`: <https://bford.info/cachedir/>.
+const CACHE_TAG: &str = "CACHEDIR.TAG";
+
+/// The list of the modules in Go's `vendor/`. It changes whenever they do, so it stands for their many files.
+const VENDOR_LIST: &str = "modules.txt";
 
 /// Build output, editors' backups and logs.
 const IGNORED_SUFFIXES: [&str; 4] = [".wasm", "~", "#", ".log"];
@@ -35,7 +41,7 @@ pub(crate) struct Sources(BTreeMap<PathBuf, Stamp>);
 
 /// Metadata that changes whenever a file is written or replaced.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Stamp {
+pub(crate) struct Stamp {
     inode: u64,
     size: u64,
     ctime: i64,
@@ -43,7 +49,7 @@ pub(super) struct Stamp {
 }
 
 impl Stamp {
-    pub(super) fn of(file: &Metadata) -> Self {
+    pub(crate) fn of(file: &Metadata) -> Self {
         Self { inode: file.ino(), size: file.len(), ctime: file.ctime(), ctime_nsec: file.ctime_nsec() }
     }
 }
@@ -75,6 +81,12 @@ impl Sources {
         Self(stamps)
     }
 
+    /// Like [`scan`](Self::scan), for several projects. One that lies in another has its own build output ignored.
+    pub(crate) fn scan_all(dirs: &[PathBuf], outputs: &[PathBuf]) -> Self {
+        let skipped = [dirs, outputs].concat();
+        Self(dirs.iter().flat_map(|dir| Self::scan(dir, &skipped).0).collect())
+    }
+
     /// Keeps only the files for which `keep` returns true.
     pub(crate) fn retain(&mut self, keep: impl Fn(&Path) -> bool) {
         self.0.retain(|path, _| keep(path));
@@ -103,11 +115,19 @@ fn packed_files(dir: &Path) -> Vec<PathBuf> {
 
 fn is_ignored(entry: &DirEntry) -> bool {
     let name = entry.file_name().to_string_lossy();
-    is_generated(entry.file_name())
+    let is_dir = entry.file_type().is_dir();
+    name.starts_with('.')
+        || ["node_modules", "__pycache__"].contains(&&*name)
+        || (is_dir && entry.path().join(CACHE_TAG).exists())
+        || (is_dir && is_vendored(entry.path()))
         || (entry.depth() == 1 && IGNORED_DIRS.contains(&&*name))
         || IGNORED_FILES.contains(&&*name)
         || IGNORED_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
         || belongs_to_database(&name)
+}
+
+fn is_vendored(dir: &Path) -> bool {
+    dir.parent().is_some_and(|parent| parent.ends_with("vendor") && parent.join(VENDOR_LIST).exists())
 }
 
 /// Whether `name` is that of a database, or of a file beside one, such as its log `a.db-wal` or a daemon's lock file.
@@ -123,8 +143,10 @@ mod tests {
     fn only_sources_count_as_changes() {
         let dir = tempfile::tempdir().unwrap();
         let scan = || Sources::scan(dir.path(), &[dir.path().join("outbox")]);
-        let sources = ["handler.py", "templates/mail.html", "src/build/mod.rs"];
-        let others = ["x.wasm", "build/x.o", "node_modules/x/x.js", ".handler.py.swp", "outbox/1.eml"];
+        let sources =
+            ["handler.py", "templates/mail.html", "src/build/mod.rs", "src/target/mod.rs", "vendor/modules.txt"];
+        let others =
+            ["x.wasm", "build/x.o", "node_modules/x/x.js", ".handler.py.swp", "outbox/1.eml", "a/target/CACHEDIR.TAG"];
         let databases = ["jobq.db-wal", "jobq.db-jobq-jobs-host.example-1-0a", "db.sqlite3", "db.sqlite3-journal"];
         for name in sources.iter().chain(&others).chain(&databases) {
             let before = scan();

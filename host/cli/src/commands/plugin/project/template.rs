@@ -19,8 +19,14 @@ const NAME: &str = "__name__";
 /// The placeholder for the plugin's name in a form that is valid as an identifier in source code.
 const IDENTIFIER: &str = "__ident__";
 
-/// The directory of the SDK in a Rust project.
-pub(super) const RUST_SDK: &str = "jobq-guest";
+/// The placeholder for the path by which a Go module imports its copy of the SDK.
+pub(crate) const GO_IMPORT_PATH: &str = "plugin.local/jobq";
+
+/// The name of the Rust SDK, and of its directory in a workspace.
+pub(crate) const RUST_SDK: &str = "jobq-guest";
+
+/// The directory of the SDK in a Go module.
+pub(crate) const GO_SDK: &str = "jobq";
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct TemplateFile {
@@ -49,12 +55,12 @@ impl TemplateFile {
     }
 
     /// Returns the first component of the path.
-    pub(super) fn root(&self) -> &str {
+    pub(crate) fn root(&self) -> &str {
         self.path.split('/').next().unwrap_or_default()
     }
 
     /// Replaces `from` with `to` in the path and, unless the file is binary, in the content.
-    pub(super) fn replace(self, from: &str, to: &str) -> Self {
+    pub(crate) fn replace(self, from: &str, to: &str) -> Self {
         let content = match String::from_utf8(self.content) {
             Ok(text) => text.replace(from, to).into_bytes(),
             Err(binary) => binary.into_bytes(),
@@ -87,24 +93,35 @@ fn directory(language: Language, program: bool) -> String {
     }
 }
 
-/// Returns the files of a new project, or the one file of a new script.
+/// Returns the files of a new component's directory, or the one file of a new script.
 pub(crate) fn files(language: Language, program: bool, name: &str) -> Vec<TemplateFile> {
     let mut files = render_all(&directory(language, program), name);
-    if !program {
-        files.extend(sdk(language, name));
+    if !program && matches!(language, Language::C | Language::Zig) {
+        files.extend(c_sdk());
     }
     files.sort_by(|a, b| a.path.cmp(&b.path));
     files
 }
 
-/// Returns the files of a handler project that belong to jobq rather than to the user. A script has none.
-pub(super) fn sdk(language: Language, name: &str) -> Vec<TemplateFile> {
-    let mut files = match language {
-        Language::Rust => copy_all("guest-sdk/rust/sdk/", &format!("{RUST_SDK}/")),
-        Language::Js | Language::Python | Language::Ts => return Vec::new(),
-        Language::C | Language::Zig => copy_all("guest-sdk/c/sdk/", ""),
-        Language::Go => render_all("guest-sdk/go/sdk/", name),
-    };
+/// Returns the files of the Rust SDK, relative to the workspace.
+pub(crate) fn rust_sdk() -> Vec<TemplateFile> {
+    let mut files = copy_all("guest-sdk/rust/sdk/", &format!("{RUST_SDK}/"));
+    // `cargo fmt --all` also formats path dependencies, and the next build would take that for the user's changes.
+    files.push(verbatim(&format!("{RUST_SDK}/rustfmt.toml"), b"disable_all_formatting = true\n"));
+    files
+}
+
+/// Returns the files of the Go SDK, relative to the module that imports it as `import_path`. They become part of that
+/// module, so the SDK's own manifest and tests are left out.
+pub(crate) fn go_sdk(import_path: &str) -> Vec<TemplateFile> {
+    let is_own = |path: &str| path.ends_with("/go.mod") || path.ends_with("_test.go") || path.contains("/testdata/");
+    let files = copy_all("guest-sdk/go/sdk/", &format!("{GO_SDK}/")).into_iter().filter(|file| !is_own(&file.path));
+    files.map(|file| file.replace(GO_IMPORT_PATH, import_path)).collect()
+}
+
+/// Returns the files of the SDK for C and Zig, relative to the component's directory.
+pub(crate) fn c_sdk() -> Vec<TemplateFile> {
+    let mut files = copy_all("guest-sdk/c/sdk/", "");
     files.extend(copy_all("wit/", "wit/"));
     files
 }
@@ -149,15 +166,15 @@ fn file_name(path: &str) -> String {
 }
 
 /// Converts a plugin's name to an identifier that is valid in most languages, such as `my_plugin` for `My-Plugin`.
-pub(super) fn identifier(name: &str) -> String {
+pub(crate) fn identifier(name: &str) -> String {
     let valid = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '_' };
     let identifier: String = name.chars().map(valid).collect();
     if identifier.starts_with(|c: char| c.is_ascii_digit()) { format!("_{identifier}") } else { identifier }
 }
 
-/// Like [`languages`], but only those whose template is a project.
+/// Like [`languages`], but only those whose template is a component.
 #[cfg(test)]
-pub(super) fn compiled_languages(program: bool) -> impl Iterator<Item = Language> {
+pub(crate) fn compiled_languages(program: bool) -> impl Iterator<Item = Language> {
     use crate::commands::plugin::application::Ecosystem;
 
     languages(program).into_iter().filter(|language| Ecosystem::of(*language).is_none())
@@ -188,7 +205,6 @@ mod tests {
             for language in compiled_languages(program) {
                 let files = files(language, program, "some-plugin");
                 assert!(files.iter().any(|file| file.path == "README.md"), "{language}");
-                assert_eq!(files.iter().any(|file| file.path == "wit/handler.wit"), !program, "{language}");
                 for file in &files {
                     let open = [NAME, IDENTIFIER].map(|mark| String::from_utf8_lossy(&file.content).contains(mark));
                     assert_eq!(open, [false, false], "{language}: {}", file.path);
@@ -207,7 +223,7 @@ mod tests {
 
     #[test]
     fn the_sdk_in_rust_plugins_is_complete() {
-        let sdk: Vec<_> = sdk(Language::Rust, "name").into_iter().map(|file| file.path).collect();
+        let sdk: Vec<_> = rust_sdk().into_iter().map(|file| file.path).collect();
         for file in ["Cargo.toml", "README.md", "src/lib.rs", "wit/handler.wit"] {
             assert!(sdk.contains(&format!("{RUST_SDK}/{file}")), "{file} is missing in {sdk:?}");
         }

@@ -1,4 +1,4 @@
-//! Chooses a project's build command and installs the tools it needs.
+//! Finds the compilers that builds need, and installs the missing ones.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -8,7 +8,6 @@ use std::{env, io};
 use anyhow::Context as _;
 use sha2::{Digest, Sha256};
 
-use super::detect::Project;
 use super::language::Language;
 use super::template;
 use crate::exit::{Code, Failure};
@@ -17,35 +16,33 @@ use crate::print::output::print_stderr;
 /// The C compiler to use if `clang-22` can't build for WASI and `WASM_CC` isn't set.
 const ZIG_CC: &str = "python3 -m ziglang cc -target wasm32-wasi";
 
-/// Installs any missing tools, and returns the command that builds `project`.
-pub(crate) fn build_command(project: &Project) -> anyhow::Result<Command> {
-    let is_set = |variable| env::var_os(variable).is_some();
-    let (mut command, tools) = match project.language {
-        Language::Js | Language::Python | Language::Ts => {
-            anyhow::bail!("a script is not a project; please report this bug")
-        }
-        Language::Go => {
-            let pinned = template::tools("guest-sdk/go");
-            let tools = if has_go(&pinned) { None } else { Some(pinned) };
-            (command("sh", &["build.sh"]), tools)
-        }
-        Language::Rust => {
-            add_rust_target(&project.dir)?;
-            (command("sh", &["build.sh"]), None)
-        }
-        Language::Zig => (make()?, (!is_set("ZIG")).then(|| template::tools("guest-sdk/zig"))),
-        Language::C if is_set("WASM_CC") || has_clang_for_wasi() => (make()?, None),
-        Language::C => {
-            let mut make = make()?;
-            make.env("WASM_CC", ZIG_CC);
-            (make, Some(template::tools("guest-sdk/zig")))
-        }
-    };
-    if let Some(requirements) = tools {
-        add_tools(&mut command, &requirements)?;
+/// Returns a command that starts the version of Go that the SDK is made for, in `dir`.
+pub(crate) fn go_command(dir: &Path) -> anyhow::Result<Command> {
+    let mut go = command("go", &[]);
+    let pinned = template::tools("guest-sdk/go");
+    if !has_go(&pinned) {
+        add_tools(&mut go, &pinned)?;
     }
-    command.current_dir(&project.dir);
-    Ok(command)
+    go.current_dir(dir);
+    Ok(go)
+}
+
+/// Returns the command that builds a template in C or Zig. Installs Zig, unless there is another compiler.
+pub(crate) fn make_command(language: Language) -> anyhow::Result<Command> {
+    require("make", "install it with your system's package manager")?;
+    // Always rebuild, because the Makefiles don't list the user's own headers and modules as prerequisites.
+    let mut make = command("make", &["--silent", "--always-make"]);
+    let is_c = language == Language::C;
+    let is_set = |variable| env::var_os(variable).is_some();
+    let has_compiler = if is_c { is_set("WASM_CC") || has_clang_for_wasi() } else { is_set("ZIG") };
+    if has_compiler {
+        return Ok(make);
+    }
+    if is_c {
+        make.env("WASM_CC", ZIG_CC);
+    }
+    add_tools(&mut make, &template::tools("guest-sdk/zig"))?;
+    Ok(make)
 }
 
 /// Returns whether `clang-22` can link an empty module. Its linker and libraries for WASI are separate packages.
@@ -80,16 +77,10 @@ fn add_tools(command: &mut Command, requirements: &[&str]) -> anyhow::Result<()>
 }
 
 /// Returns a command whose output goes to stderr, because stdout is for jobq's own report.
-fn command(program: impl AsRef<Path>, args: &[&str]) -> Command {
+pub(crate) fn command(program: impl AsRef<Path>, args: &[&str]) -> Command {
     let mut command = Command::new(program.as_ref());
     command.args(args).stdin(Stdio::null()).stdout(io::stderr());
     command
-}
-
-fn make() -> Result<Command, Failure> {
-    require("make", "install it with your system's package manager")?;
-    // Always rebuild, because the Makefiles don't list the user's own headers and modules as prerequisites.
-    Ok(command("make", &["--silent", "--always-make"]))
 }
 
 fn is_on_path(program: &str) -> bool {
@@ -119,18 +110,17 @@ fn has_go(requirements: &[&str]) -> bool {
     installed.is_some_and(|installed| requirements.iter().any(|pinned| minor(pinned) == minor(&installed)))
 }
 
-/// Adds the WASI target to the toolchain that rustup selects in `dir`. Does nothing if rustup isn't installed, because
-/// the project's `build.sh` reports a missing target itself.
-fn add_rust_target(dir: &Path) -> anyhow::Result<()> {
+/// Adds `target` to the toolchain that rustup selects in `dir`. Does nothing if rustup isn't installed, because Cargo
+/// reports a missing target itself.
+pub(crate) fn add_rust_target(dir: &Path, target: &str) -> anyhow::Result<()> {
     // With `CARGO_UNSTABLE_BUILD_STD`, Cargo builds the standard library from source, and needs no prebuilt target.
     if env::var_os("CARGO_UNSTABLE_BUILD_STD").is_some() {
         return Ok(());
     }
-    let target = env::var("TARGET").unwrap_or_else(|_| "wasm32-wasip2".to_owned());
     match output_of(Command::new("rustup").args(["target", "list", "--installed"]).current_dir(dir)) {
         Some(installed) if !installed.lines().any(|line| line == target) => {
             let hint = "see rustup's message above";
-            run(command("rustup", &["target", "add", &target]).current_dir(dir), &target, hint)
+            run(command("rustup", &["target", "add", target]).current_dir(dir), target, hint)
         }
         _ => Ok(()),
     }

@@ -1,4 +1,4 @@
-//! Remembers that a bundle has loaded, because loading a large one again takes seconds.
+//! Remembers that a plugin has loaded, because loading a large one again takes seconds.
 
 use std::fs;
 use std::io;
@@ -9,9 +9,10 @@ use jobq_sandbox::{Language, LoadOptions, Note, SandboxOptions};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use super::Bundle;
+use super::file::Built;
+use super::origin::staging_path;
 
-/// The record of one bundle, for a load with certain inputs.
+/// The record of one plugin, for a load with certain inputs.
 pub(crate) struct LoadRecord {
     file: PathBuf,
     /// A hash of everything that the load depends on.
@@ -21,23 +22,23 @@ pub(crate) struct LoadRecord {
 /// What a successful load has found out.
 #[derive(Deserialize, Serialize)]
 pub(crate) struct Loaded {
-    /// The SHA-256 of the bundle.
+    /// The SHA-256 of the plugin.
     pub(crate) digest: [u8; 32],
     pub(crate) note: Option<Note>,
 }
 
 impl LoadRecord {
-    /// Call this before the load, so that a bundle which is replaced meanwhile doesn't count as loaded.
-    pub(crate) fn of(bundle: &Bundle, options: &LoadOptions, sandbox: &SandboxOptions) -> io::Result<Self> {
-        let name = bundle.file.file_name().unwrap_or_default().to_string_lossy();
+    /// Call this before the load, so that a plugin which is replaced meanwhile doesn't count as loaded.
+    pub(crate) fn of(built: &Built, options: &LoadOptions, sandbox: &SandboxOptions) -> io::Result<Self> {
+        let name = built.file.file_name().unwrap_or_default().to_string_lossy();
         // If the engine can't be read, the load fails and says why.
         let engine = Language::of(&name).and_then(|language| language.engine_digest().ok());
-        // Publishing the bundle changes none of these.
-        let metadata = fs::metadata(bundle.location())?;
+        // Publishing the plugin changes none of these.
+        let metadata = fs::metadata(built.location())?;
         let stamp = (metadata.ino(), metadata.len(), metadata.modified()?);
 
         let inputs = format!("{:?}", (env!("CARGO_PKG_VERSION"), engine, stamp, options, sandbox));
-        let file = bundle.file.with_file_name(format!(".staged/{name}.loaded"));
+        let file = staging_path(&built.file, ".loaded");
         Ok(Self { file, inputs: hex::encode(Sha256::digest(inputs)) })
     }
 

@@ -1,0 +1,82 @@
+//! Tells the plugins that a build has written from those that the user has put there, and keeps the former out of Git.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::{self, Read as _};
+use std::path::{Path, PathBuf};
+
+use sha2::{Digest as _, Sha256};
+
+/// The directory of jobq's own files, in the plugin directory.
+pub(super) const STAGING_DIR: &str = ".staged";
+
+/// How a JavaScript bundle begins. `guest-sdk/js/bundler/plugin-dir.js` writes this.
+const JAVASCRIPT_MARKER: &[u8] = b"// Bundled by jobq from ";
+
+/// The line of `.gitignore` from which on the file is jobq's.
+const HEADER: &str = "# jobq builds these files, and rewrites this list.\n";
+
+/// Returns the path in the staging directory that has the name of the plugin `file`, followed by `suffix`.
+pub(super) fn staging_path(file: &Path, suffix: &str) -> PathBuf {
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    file.with_file_name(STAGING_DIR).join(format!("{name}{suffix}"))
+}
+
+/// Whether `file` exists and was written by a build, as opposed to by hand.
+pub(crate) fn is_built(file: &Path) -> bool {
+    match file.extension().and_then(|extension| extension.to_str()) {
+        Some("pyz") => file.is_file(),
+        Some("wasm") => is_recorded(file),
+        _ => has_javascript_marker(file),
+    }
+}
+
+fn has_javascript_marker(file: &Path) -> bool {
+    let mut start = [0; JAVASCRIPT_MARKER.len()];
+    let is_read = File::open(file).and_then(|mut file| file.read_exact(&mut start)).is_ok();
+    is_read && start == JAVASCRIPT_MARKER
+}
+
+/// A component has no marker, because it is often handed to another project, where it is an ordinary file. Instead, the
+/// project that has built it keeps its digest.
+fn is_recorded(file: &Path) -> bool {
+    let Ok(record) = fs::read_to_string(record_of(file)) else { return false };
+    let Ok(code) = fs::read(file) else { return false };
+    record.contains(&digest(&code))
+}
+
+/// Records that `file` is a build's output, both before and after `new_code` replaces it.
+pub(super) fn record_component(file: &Path, old_code: Option<&[u8]>, new_code: &[u8]) -> io::Result<()> {
+    let digests: Vec<String> = old_code.into_iter().chain([new_code]).map(digest).collect();
+    fs::write(record_of(file), digests.join("\n"))
+}
+
+fn record_of(file: &Path) -> PathBuf {
+    staging_path(file, ".built")
+}
+
+fn digest(code: &[u8]) -> String {
+    hex::encode(Sha256::digest(code))
+}
+
+/// Lists the built files and the `coming` ones in the directory's `.gitignore`. A pattern would also match the user's
+/// own plugins.
+pub(crate) fn ignore_built(dir: &Path, coming: impl IntoIterator<Item = String>) -> io::Result<()> {
+    fs::create_dir_all(dir)?;
+    let existing = fs::read_dir(dir)?.flatten().filter(|file| is_built(&file.path()));
+    let mut names: BTreeSet<String> = existing.filter_map(|file| file.file_name().into_string().ok()).collect();
+    // A file of the same name makes the build fail, and mustn't vanish from Git meanwhile.
+    names.extend(coming.into_iter().filter(|name| !dir.join(name).exists()));
+    names.insert(format!("{STAGING_DIR}/"));
+
+    let file = dir.join(".gitignore");
+    let old = fs::read_to_string(&file).unwrap_or_default();
+    let own_lines = old.split(HEADER).next().unwrap_or_default();
+    if own_lines.is_empty() {
+        names.insert(".gitignore".to_owned());
+    }
+    let mut new: String = own_lines.lines().map(|line| format!("{line}\n")).collect();
+    new += HEADER;
+    new.extend(names.iter().map(|name| format!("/{name}\n")));
+    if new == old { Ok(()) } else { fs::write(file, new) }
+}
