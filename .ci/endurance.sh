@@ -37,6 +37,9 @@ run_libraries() {
   need_python_engine
   install_test_tools
   command -v redis-server >/dev/null || apt_install --no-install-recommends redis-server
+  # The other packages of MariaDB would start a server.
+  dpkg -s mariadb-server-core mariadb-client-core &>/dev/null ||
+    apt_install --no-install-recommends mariadb-server-core mariadb-client-core
   # `worksteal` keeps neighbouring tests in one process, so that few projects are built twice.
-  tests/suites/toolchains/run test_libraries.py -n auto --dist worksteal "$@"
+  tests/suites/toolchains/run test_libraries.py test_rust_sdk.py -n auto --dist worksteal "$@"
 }

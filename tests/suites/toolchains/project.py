@@ -18,7 +18,7 @@ class Ecosystem:
     manifest: str
     empty_manifest: str
     bundle_extension: str
-    # An application has no generated README, so these stand in for its sections.
+    # The commands that build and test an application, which has no generated README.
     commands: dict[str, str]
 
 
@@ -86,22 +86,26 @@ TEMPLATES = {
     "zig-program": Template("zig", "make", set()),
 }
 
+
 class Project:
-    """A new project. For a language with scripts, that is an application whose one handler is in jobs/."""
+    """A new project, whose one handler is in jobs/."""
 
     def __init__(self, jobq: str, template: Template, name: str, parent: Path):
         self.template = template
         self.name = name
         self.dir = parent / name
-        new = [jobq, "plugin", "new", name, "--lang", template.lang]
+        self.dir.mkdir()
         if template.is_script:
+            self.source = self.dir
             self.plugin = self.dir / f"plugins/{name}.{template.ecosystem.bundle_extension}"
-            self.dir.mkdir()
             (self.dir / template.ecosystem.manifest).write_text(template.ecosystem.empty_manifest)
-            execute(*new, cwd=self.dir)
         else:
-            self.plugin = self.dir / f"{name}.wasm"
-            execute(*new, *(["--program"] if template.is_program else []), "--dir", parent)
+            self.source = self.dir / "jobs" / name
+            self.plugin = self.dir / f"plugins/{name}.wasm"
+        if template.lang == "go":
+            # The sources of the tests import the SDK by its placeholder.
+            (self.dir / "go.mod").write_text("module plugin.local\n\ngo 1.27\n")
+        execute(jobq, "plugin", "new", name, "--lang", template.lang, *(["--program"] if template.is_program else []), cwd=self.dir)
 
         # The commands of the README find jobq here.
         self.bin = parent / "bin"
@@ -113,14 +117,21 @@ class Project:
         return environment() | self.template.env | (wasi_rust() if self.template.lang == "rust" else {})
 
     def build(self, check=True):
-        return self.follow_readme("Build", self.build_environment(), check)
+        return self.run(self.build_commands(), self.build_environment(), check)
+
+    def build_commands(self) -> str:
+        return self.template.ecosystem.commands["Build"] if self.template.is_script else "jobq plugin build"
 
     def test(self, env: dict):
+        """For a component, runs the commands of its README."""
+        if not self.template.is_script:
+            commands = re.search(r"^```sh\n(.*?)^```$", (self.source / "README.md").read_text(), re.M | re.S)[1]
+            return self.run(commands, self.test_environment() | env)
         if self.template.lang == "python":
             env = env | {"PYTHON_WITH_SDK": str(sdk.installed_for_python())}
-        elif self.template.is_script:
+        else:
             sdk.link_for_node(self.dir)
-        return self.follow_readme("Test", self.test_environment() | env)
+        return self.run(self.template.ecosystem.commands["Test"], self.test_environment() | env)
 
     def test_environment(self) -> dict:
         """Has the tools that the build installed on its PATH. The tests in Go and Zig need them."""
@@ -128,14 +139,11 @@ class Project:
         pins = set(pinned.read_text().split() if pinned.exists() else [])
         markers = TOOLS.glob("jobq-tools/*/installed")
         bins = [str(marker.parent / "bin") for marker in markers if set(marker.read_text().split(", ")) <= pins]
-        return environment() | self.template.env | {"PATH": os.pathsep.join([*bins, os.environ["PATH"]])}
+        env = self.build_environment()
+        return env | {"PATH": os.pathsep.join([*bins, env["PATH"]])}
 
-    def follow_readme(self, heading: str, env: dict, check=True):
-        """Runs the commands under a heading of the README."""
-        if self.template.is_script:
-            commands = self.template.ecosystem.commands[heading]
-        else:
-            commands = re.search(rf"^## {heading}\n.*?^```sh\n(.*?)^```$", (self.dir / "README.md").read_text(), re.M | re.S)[1]
+    def run(self, commands: str, env: dict, check=True):
+        """Runs shell commands in the project's root."""
         env = env | {"PATH": f"{self.bin}{os.pathsep}{env['PATH']}"}
         return execute(shutil.which("bash"), "-euo", "pipefail", "-c", commands, cwd=self.dir, env=env, check=check)
 

@@ -12,7 +12,8 @@ from tools import HERE, execute
 @pytest.fixture(scope="module")
 def project(jobq, tmp_path_factory):
     project = Project(jobq, TEMPLATES["c"], "sdk", tmp_path_factory.mktemp("c"))
-    shutil.copytree(HERE / "c_sdk", project.dir, dirs_exist_ok=True)
+    shutil.copytree(HERE / "c_sdk", project.source, dirs_exist_ok=True)
+    shutil.move(project.source / "jobq.toml", project.dir)
     project.build()
     return project
 
@@ -29,11 +30,11 @@ def attempt(jobq, project, tmp_path):
 
 
 def test_cases(jobq, project):
-    project.test({"JOBQ": jobq})
+    project.test({})
 
 
 def test_tries(jobq, project):
-    execute(jobq, "plugin", "run", project.plugin, "@tries.ndjson", "--skip-sleeps", cwd=project.dir)
+    execute(jobq, "plugin", "run", project.plugin, f"@{project.source}/tries.ndjson", "--skip-sleeps", cwd=project.dir)
 
 
 def test_interrupted_step_runs_again(attempt):

@@ -54,7 +54,7 @@ def hostile(jobq, template, tmp_path_factory):
     project = Project(jobq, template, HOSTILE, tmp_path_factory.mktemp(template.lang))
     sources = HERE / "languages" / (f"{template.lang}-program" if template.is_program else template.lang)
     for source in sources.rglob("*.*"):
-        target = project.dir / str(source.relative_to(sources)).replace("__name__", HOSTILE)
+        target = project.source / str(source.relative_to(sources)).replace("__name__", HOSTILE)
         assert target.exists(), f"{source} replaces no file of the template"
         target.write_text(source.read_text().replace("__name__", HOSTILE).replace("__ident__", HOSTILE.replace("-", "_")))
     project.build()
@@ -132,14 +132,14 @@ def test_missing_tool_is_named(jobq, template, tmp_path):
     project = Project(jobq, template, GOOD, tmp_path)
     for name in ("sh", "dirname"):
         (project.bin / name).symlink_to(shutil.which(name))
-    built = project.follow_readme("Build", {"PATH": str(project.bin), "HOME": str(tmp_path)}, check=False)
+    built = project.run(project.build_commands(), {"PATH": str(project.bin), "HOME": str(tmp_path)}, check=False)
     assert built.returncode != 0
     assert f"error: {template.tool} is missing" in built.stdout + built.stderr
 
 
 @needs("project")
-def test_own_tests(jobq, project):
-    project.test({"JOBQ": jobq})
+def test_own_tests(project):
+    project.test({})
 
 
 def test_attempt_without_daemon(jobq, project):
@@ -460,7 +460,7 @@ def test_rebuild_on_save(jobq, project, tmp_path):
         for line in dev.stdout:
             lines.append(line)
             assert not line.startswith("error:"), "".join(lines)
-            if line.startswith(f"built {project.plugin.name}"):
+            if line.startswith(f"built plugins/{project.plugin.name}"):
                 return (tmp_path / "plugins" / project.plugin.name).read_bytes()
         raise AssertionError("".join(lines))
 
@@ -468,11 +468,11 @@ def test_rebuild_on_save(jobq, project, tmp_path):
     template = REPO / "guest-sdk" / ("js/ts-template" if project.template.lang == "ts" else f"{project.template.lang}/template")
     logging = [file for file in template.rglob("*") if file.is_file() and b"doubling" in file.read_bytes()]
     streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
-    with subprocess.Popen([jobq, "dev", project.dir], cwd=tmp_path, env=project.build_environment(), text=True, **streams) as dev:
+    with subprocess.Popen([jobq, "dev", project.source], cwd=tmp_path, env=project.build_environment(), text=True, **streams) as dev:
         try:
             before = read_build()
             for file in logging:
-                copy = project.dir / file.relative_to(template)
+                copy = project.source / file.relative_to(template)
                 copy.write_text(copy.read_text().replace("doubling", "twice"))
             is_rebuilt = read_build() != before
         finally:

@@ -14,6 +14,7 @@ import pytest
 
 import sdk
 from project import ECOSYSTEMS, TEMPLATES, Project
+from support import go_modules
 from tools import HERE, REPO, UV, environment, execute, python_with
 
 LIBRARIES = HERE / "libraries"
@@ -26,6 +27,8 @@ CHECKS = [
     for name, expected in spec.get("checks", {}).items()
     if "load_error" not in expected
 ]
+# All Go projects share one download, because most of it is common dependencies.
+GO_PACKAGES = [package for spec in SPECS.values() for package in spec.get("debian", {}).values()]
 LOAD_ERRORS = {
     path: checks
     for path, spec in SPECS.items()
@@ -76,14 +79,18 @@ def build(jobq, tmp_path_factory):
         is_application = language in ECOSYSTEMS
         project = Application(jobq, language, name, parent) if is_application else Project(jobq, TEMPLATES[language], name, parent)
         shutil.copytree(LIBRARIES / path, project.dir, dirs_exist_ok=True, ignore=shutil.ignore_patterns("checks.toml"))
+        if "debian" in SPECS[path]:
+            go_modules.provide(project.dir, GO_PACKAGES)
         return project, project.build(check=False)
 
     return build
 
 
-def tcp_grant(url: str) -> str:
-    scheme, _, address = url.partition("://")
-    return f"{address}/tls" if scheme == "tls" else address
+def tcp_grant(servers: dict, entry: str) -> str:
+    """`entry` is the name of a server, which may end in `/tls`."""
+    name = entry.removesuffix("/tls")
+    scheme, _, address = servers[name].partition("://")
+    return f"{address}/tls" if scheme == "tls" or name != entry else address
 
 
 @pytest.mark.parametrize("path", [path for path, spec in SPECS.items() if "build_error" in spec])
@@ -92,6 +99,14 @@ def test_build_error(build, path):
     assert built.returncode != 0
     for text in SPECS[path]["build_error"]:
         assert text in built.stdout + built.stderr
+
+
+@pytest.mark.parametrize("path", [path for path, spec in SPECS.items() if "debian" in spec])
+def test_go_versions(path):
+    """The manual names the pinned versions. Update them when Debian has moved on."""
+    packages = SPECS[path]["debian"]
+    versions = go_modules.versions(GO_PACKAGES)
+    assert {module: versions[package] for module, package in packages.items()} == SPECS[path]["modules"]
 
 
 @pytest.mark.parametrize("path", LOAD_ERRORS)
@@ -113,6 +128,7 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path,
     project, built = build(path)
     assert built.returncode == 0, built.stdout + built.stderr
     plugin = plugin_of(project, check)
+    job_type = check if SPECS[path].get("has_types") else plugin.stem
     granted_secrets = SPECS[path].get("secrets", {})
 
     def payload(dir) -> str:
@@ -126,13 +142,13 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path,
         return execute(native, payload(tmp_path / "native"), plugin.stem, cwd=project.dir, env=env).stdout
 
     origins = [url for name, url in servers.items() if name != "denied" and url.startswith("http")]
-    peers = [tcp_grant(servers[name]) for name in expected.get("tcp", [])]
+    peers = [tcp_grant(servers, entry) for entry in expected.get("tcp", [])]
     (tmp_path / "data").mkdir()
     (tmp_path / "jobq.toml").write_text(f"""
         defaults.timeout = "10m"
         defaults.reuse = {json.dumps(reuse)}
 
-        [jobs.{plugin.stem}]
+        [jobs.{job_type}]
         http = {json.dumps(origins)}
         tcp = {json.dumps(peers)}
         env.GREETING = "hello"
@@ -147,7 +163,8 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path,
             (tmp_path / f"data/{run}").mkdir()
         (tmp_path / "payloads.ndjson").write_text("".join(payload(f"/data/{run}") + "\n" for run in range(runs)))
         env = environment() | {"SSL_CERT_FILE": authority} | granted_secrets
-        done = execute(jobq, "plugin", "run", plugin, "@payloads.ndjson", "-o", "json", cwd=tmp_path, env=env, check=False)
+        arguments = [plugin, "@payloads.ndjson", "--type", job_type, "-o", "json"]
+        done = execute(jobq, "plugin", "run", *arguments, cwd=tmp_path, env=env, check=False)
         # pytest shows this, including the attempts' logs, if the test fails.
         print(done.stdout, done.stderr)
         return [case["run"] for case in json.loads(done.stdout)], done.stderr
@@ -157,6 +174,8 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path,
         assert_keeps_its_snapshot(stderr, SPECS[path].get("note"))
     for attempt in attempts:
         assert_log_and_outcome(attempt, expected)
+        if "error" in expected and isinstance(project, Application):
+            assert_offers_a_worker(attempt["error"], expected)
     if "error" in expected or "outcome" in expected:
         return
 
@@ -181,13 +200,14 @@ def assert_log_and_outcome(attempt: dict, expected: dict) -> None:
         assert any(text in line["message"] for line in attempt["log"])
     if "error" in expected:
         assert expected["error"] in (attempt["error"] or "")
-        assert_offers_a_worker(attempt["error"], expected)
     else:
         assert attempt["outcome"] == expected.get("outcome", "completed"), attempt["error"]
+    if "is_fatal" in expected:
+        assert attempt["fatal"] == expected["is_fatal"]
 
 
 def assert_offers_a_worker(error: str, expected: dict) -> None:
-    """The manual says of each failing library whether its error suggests an external handler."""
+    """The manual says of each failing library of a script whether its error suggests an external handler."""
     if "library" in expected:
         assert ('add `handler = "external"`' in error) == expected.get("offers_worker", True), error
 

@@ -18,6 +18,7 @@ logging.disable(logging.WARNING)
 import apis
 import httpbin
 import localstripe.server
+import mariadb
 import postgres
 import redis_server
 import smtp
@@ -43,6 +44,7 @@ async def main(stack: contextlib.ExitStack) -> None:
     # Like a hosted database, PostgreSQL has an authority of its own, which a client must be given.
     postgres_authority = trustme.CA()
     postgres_port = stack.enter_context(postgres.serve(postgres_authority))
+    mysql_port = stack.enter_context(mariadb.serve(authority))
     _redis, redis_port = redis_server.start()
     # Bound but not listening, so that nothing else takes the port.
     closed = socket.socket()
@@ -57,6 +59,7 @@ async def main(stack: contextlib.ExitStack) -> None:
         "apis": await proxy(apis_port, trusted),
         "probe": await proxy(probe, trusted),
         "probe_plain": f"http://{HOST}:{probe}",
+        "probe_by_name": (await proxy(probe, trusted)).replace(HOST, "localhost"),
         "untrusted": await proxy(probe, untrusted),
         "refused": f"http://{HOST}:{closed.getsockname()[1]}",
         "denied": await proxy(probe, None),
@@ -65,7 +68,9 @@ async def main(stack: contextlib.ExitStack) -> None:
         "smtp": f"smtp://localhost:{await smtp.start(trusted, uses_starttls=True)}",
         "smtps": f"smtps://localhost:{await smtp.start(trusted, uses_starttls=False)}",
         "redis": (await proxy(redis_port, trusted)).replace("https", "rediss"),
+        "mysql": f"mysql://localhost:{mysql_port}",
         "postgres": f"postgres://localhost:{postgres_port}",
+        "postgres_by_address": f"postgres://{HOST}:{postgres_port}",
         "postgres_authority": postgres_authority.cert_pem.bytes().decode(),
     }
     print(json.dumps(urls), flush=True)

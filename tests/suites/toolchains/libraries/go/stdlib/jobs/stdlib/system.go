@@ -1,4 +1,4 @@
-package handler
+package main
 
 import (
 	"bytes"
@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"plugin.local/stdlib/jobq"
+	"plugin.local/jobq"
 )
 
 //go:embed templates

@@ -1,7 +1,7 @@
-// Package handler uses the parts of the standard library that depend on the system.
-package handler
+// Uses the parts of the standard library that depend on the system.
+package main
 
-import "plugin.local/stdlib/jobq"
+import "plugin.local/jobq"
 
 type Payload struct {
 	Check string
@@ -10,7 +10,9 @@ type Payload struct {
 
 type check func(*jobq.Context, Payload) any
 
-func Handle(ctx *jobq.Context, payload Payload) (any, error) {
+func main() { jobq.Handle(handle) }
+
+func handle(ctx *jobq.Context, payload Payload) (any, error) {
 	for _, checks := range []map[string]check{start, system, files, goroutines} {
 		if check, found := checks[payload.Check]; found {
 			result := check(ctx, payload)

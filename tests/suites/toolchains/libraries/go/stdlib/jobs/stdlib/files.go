@@ -1,4 +1,4 @@
-package handler
+package main
 
 import (
 	"errors"
@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"plugin.local/stdlib/jobq"
+	"plugin.local/jobq"
 )
 
 var files = map[string]check{

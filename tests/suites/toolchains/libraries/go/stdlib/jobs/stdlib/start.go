@@ -1,17 +1,19 @@
-package handler
+package main
 
 import (
 	"flag"
 	"os"
 	"runtime/debug"
+	"sync"
 	"time"
 
-	"plugin.local/stdlib/jobq"
+	"plugin.local/jobq"
 )
 
 var (
 	initialisedAt   = time.Now()
 	timerFromInit   = time.After(20 * time.Millisecond)
+	awaitTimer      = sync.OnceValue(func() time.Time { return <-timerFromInit })
 	directoryInInit = must(os.Getwd())
 )
 
@@ -21,7 +23,7 @@ var start = map[string]check{
 		return []any{os.Environ(), os.Args, flag.CommandLine.Name(), directoryInInit}
 	},
 	"clocks_in_init": func(ctx *jobq.Context, _ Payload) any {
-		fired := <-timerFromInit
+		fired := awaitTimer()
 		return []bool{ctx.StartedAt().Sub(initialisedAt) < time.Second, fired.Sub(initialisedAt) >= 20*time.Millisecond}
 	},
 	"granted_time_zone": func(*jobq.Context, Payload) any { return noon.Local().String() },

@@ -1,8 +1,8 @@
-// Package handler does what no handler should, and what the template's does not:
+// Does what no handler should, and what the template's does not:
 // {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps" | "swallow_sleep" | "failed_step" |
 // "random" | "signal" | "signal_timeout" | "uncaught_timeout" | "children" | "foreign" | "caught_failure" |
 // "order" | "race" | "fan_out" | "step_race" | "stray_timer" | "panic_in_step", "type", "url", "id", "ms"}.
-package handler
+package main
 
 import (
 	cryptorand "crypto/rand"
@@ -18,7 +18,7 @@ import (
 	"sync"
 	"time"
 
-	"plugin.local/__ident__/jobq"
+	"plugin.local/jobq"
 )
 
 type Payload struct {
@@ -33,7 +33,9 @@ type Result map[string]any
 
 var hoard [][]byte
 
-func Handle(ctx *jobq.Context, payload Payload) (Result, error) {
+func main() { jobq.Handle(handle) }
+
+func handle(ctx *jobq.Context, payload Payload) (Result, error) {
 	switch payload.Do {
 	case "panic":
 		panic("hostile to the end")

@@ -1,5 +1,5 @@
-// Package handler uses net/http as a program or a library would.
-package handler
+// Uses net/http, net and crypto/tls as a program or a library would.
+package main
 
 import (
 	"crypto/sha256"
@@ -8,7 +8,7 @@ import (
 	"io"
 	"net/http"
 
-	"plugin.local/http/jobq"
+	"plugin.local/jobq"
 )
 
 type Payload struct {
@@ -18,17 +18,20 @@ type Payload struct {
 }
 
 type Servers struct {
-	Httpbin, Probe, Untrusted, Refused, Denied string
-	HttpbinPlain                               string `json:"httpbin_plain"`
-	ProbePlain                                 string `json:"probe_plain"`
+	Httpbin, Probe, Untrusted, Refused, Denied, Echo string
+	EchoPlain                                        string `json:"echo_plain"`
+	HttpbinPlain                                     string `json:"httpbin_plain"`
+	ProbePlain                                       string `json:"probe_plain"`
 }
 
 type check func(*jobq.Context, Payload) any
 
 type object = map[string]any
 
-func Handle(ctx *jobq.Context, payload Payload) (any, error) {
-	for _, checks := range []map[string]check{requests, failures, limits, settings} {
+func main() { jobq.Handle(handle) }
+
+func handle(ctx *jobq.Context, payload Payload) (any, error) {
+	for _, checks := range []map[string]check{requests, failures, limits, settings, sockets} {
 		if check, found := checks[payload.Check]; found {
 			result := check(ctx, payload)
 			err, _ := result.(error)

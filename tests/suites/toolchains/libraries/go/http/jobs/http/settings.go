@@ -1,4 +1,4 @@
-package handler
+package main
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"plugin.local/http/jobq"
+	"plugin.local/jobq"
 )
 
 func getWith(transport *http.Transport, p Payload) (*http.Response, error) {
@@ -75,8 +75,4 @@ var settings = map[string]check{
 		request.Host = "other.example"
 		return readError(http.DefaultClient.Do(request))
 	},
-	"dial":   func(*jobq.Context, Payload) any { return errorOf(net.Dial("tcp", "db.example:5432")) },
-	"udp":    func(*jobq.Context, Payload) any { return errorOf(net.DialUDP("udp", nil, &net.UDPAddr{Port: 8125})) },
-	"listen": func(*jobq.Context, Payload) any { return errorOf(net.Listen("tcp", "127.0.0.1:0")) },
-	"lookup": func(*jobq.Context, Payload) any { return errorOf(net.LookupHost("db.example")) },
 }

@@ -1,4 +1,4 @@
-package handler
+package main
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"plugin.local/http/jobq"
+	"plugin.local/jobq"
 )
 
 // concurrently returns the results of count goroutines.

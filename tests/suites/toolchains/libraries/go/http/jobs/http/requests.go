@@ -1,4 +1,4 @@
-package handler
+package main
 
 import (
 	"bytes"
@@ -10,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"plugin.local/http/jobq"
+	"plugin.local/jobq"
 )
 
 // fetchedEarly is requested while packages are initialised. Nothing is granted at this address, and nothing listens.

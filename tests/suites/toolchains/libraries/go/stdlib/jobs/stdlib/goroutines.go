@@ -1,4 +1,4 @@
-package handler
+package main
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"plugin.local/stdlib/jobq"
+	"plugin.local/jobq"
 )
 
 func recurse(depth int) int {

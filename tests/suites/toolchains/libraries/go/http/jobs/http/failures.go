@@ -1,4 +1,4 @@
-package handler
+package main
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"testing/iotest"
 	"time"
 
-	"plugin.local/http/jobq"
+	"plugin.local/jobq"
 )
 
 var errSource = errors.New("the source has failed")

@@ -1,0 +1,132 @@
+// Has a job type for each thing that a job may leave to the next in its instance. The payload says what to do.
+package main
+
+import (
+	"bufio"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"runtime"
+	"time"
+
+	"plugin.local/jobq"
+)
+
+var starts, jobs int
+
+func main() {
+	starts++
+	jobq.HandleType("count", count)
+	jobq.HandleType("trace", func(*jobq.Context, any) (string, error) { return os.Getenv("TRACEPARENT"), nil })
+	jobq.HandleType("stale", useStaleContext)
+	jobq.HandleType("leave", leave)
+	jobq.HandleType("socket", useSocket)
+	jobq.HandleType("measure", measure)
+	if os.Getenv("REGISTER_TWICE") != "" {
+		jobq.HandleType("count", count)
+	}
+}
+
+func count(_ *jobq.Context, name string) ([]int, error) {
+	jobs++
+	slog.Info("counting " + name)
+	return []int{starts, jobs}, nil
+}
+
+var stale *jobq.Context
+
+func useStaleContext(ctx *jobq.Context, _ any) ([]bool, error) {
+	if stale == nil {
+		stale = ctx
+		return nil, nil
+	}
+	<-stale.Done()
+	stale.Progress(50, "stale")
+	_, enqueueErr := stale.Enqueue("count", "stale", nil)
+	_, stepErr := jobq.Step(stale, "stale", func() (bool, error) { return true, nil })
+	_, sendErr := stale.Send(jobq.Request{URL: "http://example.com"})
+	checks := []bool{ctx.Err() == nil}
+	for _, err := range []error{enqueueErr, stepErr, sendErr, stale.Sleep("nap", time.Hour)} {
+		checks = append(checks, errors.Is(err, jobq.ErrAttemptEnded))
+	}
+	return checks, nil
+}
+
+// leave returns while a goroutine is in the named state.
+func leave(ctx *jobq.Context, state string) (any, error) {
+	switch state {
+	case "runnable":
+		go func() {
+			for range 1_000 {
+				runtime.Gosched()
+			}
+			slog.Info("finished")
+		}()
+	case "watching":
+		go func() {
+			<-ctx.Done()
+			slog.Info("finished")
+		}()
+	case "sleeping":
+		go func() { time.Sleep(time.Hour) }()
+	case "waiting":
+		go func() { _, _ = jobq.WaitForSignal[any](ctx, "never", 0) }()
+	case "pool":
+		sql.OpenDB(struct{ driver.Connector }{})
+	}
+	return nil, nil
+}
+
+// The connection has a goroutine that is always reading, as that of a subscription does.
+var (
+	conn  net.Conn
+	lines = make(chan string)
+)
+
+func useSocket(ctx *jobq.Context, address string) (_ string, err error) {
+	if conn == nil {
+		if conn, err = net.Dial("tcp", address); err != nil {
+			return "", err
+		}
+		go func() {
+			for scanner := bufio.NewScanner(conn); scanner.Scan(); {
+				lines <- scanner.Text()
+			}
+		}()
+		<-lines
+	}
+	deadline, _ := ctx.Deadline()
+	if err := conn.SetWriteDeadline(deadline); err != nil {
+		return "", err
+	}
+	jobs++
+	if _, err := fmt.Fprintln(conn, jobs); err != nil {
+		return "", err
+	}
+	select {
+	case line := <-lines:
+		return line, nil
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+}
+
+// measure uses a step and a socket, and returns the number of live objects and goroutines.
+func measure(ctx *jobq.Context, address string) ([]int, error) {
+	if _, err := jobq.Step(ctx, "echo", func() (string, error) { return useSocket(ctx, address) }); err != nil {
+		return nil, err
+	}
+	if jobs%100 != 0 {
+		return nil, nil
+	}
+	// An object with a cleanup takes two collections.
+	runtime.GC()
+	runtime.GC()
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	return []int{int(memory.HeapObjects), runtime.NumGoroutine()}, nil
+}
