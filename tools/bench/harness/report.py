@@ -18,7 +18,8 @@ from harness.processes import log
 from harness.services.daemon import isolate_environment
 
 PARTS = {
-    "libraries": libraries.measure,
+    "components": libraries.measure_components,
+    "libraries": libraries.measure_scripts,
     **{name: partial(measure.measure, workload) for name, workload in rows.WORKLOADS.items()},
     "throughput": builtin.throughput,
     "postgres": throughput.measure,

@@ -1,14 +1,14 @@
 """The CPU time of the handlers in tools/bench/jobs: in fresh and reused instances, in jobq's worker, and on another queue."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
 from harness import install
-from harness.comparison.rows import BULLMQ, CELERY, JAVASCRIPT, NODE_WORKER, PYTHON, PYTHON_WORKER, Row, Workload
+from harness.comparison.rows import APALIS, BULLMQ, CELERY, GO, JAVASCRIPT, NODE_WORKER, PYTHON, PYTHON_WORKER, Row, Workload
 from harness.comparison.session import Session
 from harness.plan import Plan
 from harness.processes import Failure, log, time_limit
@@ -24,7 +24,7 @@ FRESH_SHARE = 4
 
 class Job(NamedTuple):
     name: str
-    # Its file in tools/bench/jobs.
+    # Its source in tools/bench/jobs, or the language of a template.
     file: str
     # The number of jobs in a run.
     size: int
@@ -32,7 +32,7 @@ class Job(NamedTuple):
     has_effect: bool = True
 
 
-JOBS = [
+SCRIPTS = [
     Job("Small JavaScript", "js/jobs/small.js", 4000, has_effect=False),
     Job("`fetch` with zod", "js/jobs/fetch.js", 600),
     Job("pg, with its default pool", "js/jobs/insert.js", 600),
@@ -42,10 +42,31 @@ JOBS = [
     Job("openai", "python/jobs/chat.py", 200),
 ]
 
+COMPONENTS = [
+    Job("Rust template", "rust", 8000, has_effect=False),
+    Job("Go template", "go", 4000, has_effect=False),
+    Job("Rust, with tokio-postgres", "rust/jobs/insert", 2000),
+    Job("Go, with pgx", "go/jobs/insert", 1200),
+]
 
-def measure(plan: Plan) -> list[dict]:
+# The other queues that run a component's job: BullMQ the same query with pg, and apalis the same function.
+COMPONENT_PEERS = {
+    "rust/jobs/insert": {"bullmq": replace(BULLMQ, job="js/jobs/insert.js"), "apalis": APALIS},
+    "go/jobs/insert": {"bullmq": replace(BULLMQ, job="js/jobs/insert.js")},
+}
+
+
+def measure_components(plan: Plan) -> list[dict]:
+    return _measure(COMPONENTS, _component_modes, plan)
+
+
+def measure_scripts(plan: Plan) -> list[dict]:
+    return _measure(SCRIPTS, _script_modes, plan)
+
+
+def _measure(jobs: list[Job], modes_of: Callable[[Job], dict[str, Row]], plan: Plan) -> list[dict]:
     """Returns each job's name, and its CPU time in milliseconds per mode and round."""
-    jobs = [job for job in JOBS if re.search(plan.only, job.name)]
+    jobs = [job for job in jobs if re.search(plan.only, job.name)]
     with slow_api.serve(delay=0) as api, _database(plan) as (connection, url, address):
         variables = {"API_URL": api.origin, "API_KEY": "a key that any server accepts", "DATABASE_URL": url}
         access = Access(http=[api.origin], tcp=[address], secrets=variables)
@@ -53,10 +74,15 @@ def measure(plan: Plan) -> list[dict]:
         def effects() -> int:
             return api.responses + connection.execute("SELECT count(*) FROM events").fetchone()[0]
 
-        return [{"name": job.name, "cpu_ms": _measure_job(job, plan, access, effects)} for job in jobs]
+        return [{"name": job.name, "cpu_ms": _measure_job(job, modes_of(job), plan, access, effects)} for job in jobs]
 
 
-def _modes(job: Job) -> dict[str, Row]:
+def _component_modes(job: Job) -> dict[str, Row]:
+    sandboxed = replace(GO, handler=job.file)
+    return {"fresh": sandboxed, "reused": replace(sandboxed, reuse=True)} | COMPONENT_PEERS.get(job.file, {})
+
+
+def _script_modes(job: Job) -> dict[str, Row]:
     is_python = job.file.endswith(".py")
     sandboxed = replace(PYTHON if is_python else JAVASCRIPT, handler=job.file)
     worker = PYTHON_WORKER if is_python else NODE_WORKER
@@ -70,10 +96,11 @@ def _modes(job: Job) -> dict[str, Row]:
     }
 
 
-def _measure_job(job: Job, plan: Plan, access: Access, effects) -> dict[str, list[float]]:
+def _measure_job(job: Job, modes: dict[str, Row], plan: Plan, access: Access, effects) -> dict[str, list[float]]:
     """Keeps the processes of all modes running, because loading a Python handler takes longer than its runs."""
-    install.application(Path(job.file).parts[0])
-    modes = _modes(job)
+    for row in modes.values():
+        if row.job:
+            install.application(Path(row.job).parts[0])
     cpu_ms = {mode: [] for mode in modes}
     sizes = dict.fromkeys(modes, plan.size(job.size, smoke=8))
     sizes["fresh"] //= FRESH_SHARE

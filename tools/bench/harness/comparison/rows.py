@@ -66,6 +66,7 @@ NODE_WORKER = Row("jobq, external Node worker", "SQLite", "jobq-node", "external
 PYTHON_WORKER = Row("jobq, external Python worker", "SQLite", "jobq-python", "external", concurrency=CONCURRENCY)
 
 BULLMQ = Row("BullMQ", "Redis", "bullmq", concurrency=CONCURRENCY)
+APALIS = Row("apalis", "Redis", "apalis", concurrency=CONCURRENCY)
 HUEY = Row("huey", "SQLite", "huey", callers=1, concurrency=4)
 CELERY = Row("Celery", "Redis", "celery", callers=1, concurrency=1)
 PLAINJOB = Row("plainjob", "SQLite", "plainjob", callers=1, concurrency=1)

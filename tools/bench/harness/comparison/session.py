@@ -82,7 +82,8 @@ class Session:
 
     def cpu_seconds(self) -> float:
         """Returns the CPU time of the daemon, the worker and Redis. The producer's doesn't count."""
-        return sum(cpu_seconds(process.pid) for process in (self.daemon, self._worker, self._redis) if process)
+        processes = (self.daemon and self.daemon.process, self._worker, self._redis)
+        return sum(cpu_seconds(process.pid) for process in processes if process)
 
     def verify(self) -> None:
         """Checks that each job of all runs did its work exactly once. This ends the session."""

@@ -21,21 +21,29 @@ def chart(figures: dict) -> str:
     return "![Bar charts of the comparisons below](../images/performance.svg)" if measured else ""
 
 
-def libraries(figures: dict) -> str:
-    def cpu(mode):
-        return lambda job: f"{median(job['cpu_ms'][mode]):.2f}"
-
-    def ratio(mode, baseline, decimals):
-        return lambda job: summary.spread(list(map(truediv, job["cpu_ms"][mode], job["cpu_ms"][baseline])), decimals)
-
+def components(figures: dict) -> str:
     columns = {
         "Job": lambda job: job["name"],
-        "Fresh": cpu("fresh"),
-        "Reused": cpu("reused"),
-        "jobq's worker": cpu("worker"),
-        "BullMQ or Celery": cpu("peer"),
-        "Fresh ÷ reused": ratio("fresh", "reused", 1),
-        "Reused ÷ BullMQ or Celery": ratio("reused", "peer", 2),
+        "Fresh": _cpu("fresh"),
+        "Reused": _cpu("reused"),
+        "BullMQ": _cpu("bullmq"),
+        "apalis": _cpu("apalis"),
+        "Fresh ÷ reused": _cpu_ratio("fresh", "reused", 1),
+        "Reused ÷ BullMQ": _cpu_ratio("reused", "bullmq", 2),
+        "Reused ÷ apalis": _cpu_ratio("reused", "apalis", 2),
+    }
+    return _table(columns, figures["components"])
+
+
+def libraries(figures: dict) -> str:
+    columns = {
+        "Job": lambda job: job["name"],
+        "Fresh": _cpu("fresh"),
+        "Reused": _cpu("reused"),
+        "jobq's worker": _cpu("worker"),
+        "BullMQ or Celery": _cpu("peer"),
+        "Fresh ÷ reused": _cpu_ratio("fresh", "reused", 1),
+        "Reused ÷ BullMQ or Celery": _cpu_ratio("reused", "peer", 2),
     }
     return _table(columns, figures["libraries"])
 
@@ -170,6 +178,20 @@ def _head_to_head(pairs: list[tuple[dict, dict]]) -> str:
         "Ratio within a round": lambda pair: summary.spread(summary.ratios(*pair), 2),
     }
     return _table(columns, pairs, labels=2)
+
+
+def _cpu(mode: str):
+    """Returns a column of CPU times. It is empty for a job that doesn't run in this mode."""
+    return lambda job: f"{median(job['cpu_ms'][mode]):.2f}" if mode in job["cpu_ms"] else ""
+
+
+def _cpu_ratio(mode: str, baseline: str, decimals: int):
+    def cell(job):
+        if baseline not in job["cpu_ms"]:
+            return ""
+        return summary.spread(list(map(truediv, job["cpu_ms"][mode], job["cpu_ms"][baseline])), decimals)
+
+    return cell
 
 
 def _ratio(rates: list[float], baselines: list[float]) -> str:
