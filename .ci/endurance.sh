@@ -37,6 +37,7 @@ run_libraries() {
   need_python_engine
   install_test_tools
   command -v redis-server >/dev/null || apt_install --no-install-recommends redis-server
+  command -v clang-22 >/dev/null || apt_install --no-install-recommends clang-22
   # The other packages of MariaDB would start a server.
   dpkg -s mariadb-server-core mariadb-client-core &>/dev/null ||
     apt_install --no-install-recommends mariadb-server-core mariadb-client-core

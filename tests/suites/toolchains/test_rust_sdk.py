@@ -87,6 +87,11 @@ def test_each_attempt_has_its_own_trace_and_log(daemon):
         assert messages(daemon, job) == [f"{start} of {job['id']}" for start in ["debug", "info", "unfinished line"]]
 
 
+def test_the_debug_records_of_other_crates_are_logged_only_on_request(daemon):
+    job = daemon.attempt("customize", {"action": "log_everything"}, "--max-attempts", "1")
+    assert [line for line in messages(daemon, job) if line.startswith("a_library")] == ["a_library: details"]
+
+
 def test_a_log_level_and_a_panic_hook_are_kept(daemon):
     output(daemon.attempt("customize", {"action": "customize"}))
     job = daemon.attempt("customize", {"action": "panic"})

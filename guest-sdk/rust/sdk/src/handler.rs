@@ -145,9 +145,17 @@ pub(crate) fn attempt<P: FromJson, A: ToJson>(
     function: impl Fn(P, &Context) -> Result<A>,
     ctx: &Context,
 ) -> Result<String> {
-    let payload = P::from_json(ctx.payload()).map_err(|error| fatal(format!("bad payload{error}")))?;
+    let payload = parse_payload(ctx.payload()).map_err(|error| fatal(format!("bad payload{error}")))?;
     let result = function(payload, ctx)?;
     result.to_json().map_err(|error| fatal(format!("failed to serialize the result as JSON: {error}")))
+}
+
+/// A job that is enqueued without a payload has `{}`, so that also stands for `()` and `None`.
+fn parse_payload<P: FromJson>(json: &str) -> Result<P, String> {
+    match P::from_json(json) {
+        Err(error) if json.trim() == "{}" => P::from_json("null").map_err(|_| error),
+        parsed => parsed,
+    }
 }
 
 /// Counts a name in a list at compile time, where there are neither iterators nor `==` for strings.
@@ -195,6 +203,14 @@ mod tests {
         let message =
             "this component has no function for the job type `blur`, only for `resize`, `crop`; add it to `handler!`";
         assert_eq!(run("blur"), Err(Error::Retry(message.into())));
+    }
+
+    #[test]
+    fn a_job_without_a_payload_fits_a_function_that_takes_none() {
+        assert_eq!(parse_payload("{}"), Ok(()));
+        assert_eq!(parse_payload("{}"), Ok(None::<u32>));
+        assert!(parse_payload::<()>(r#"{"n": 1}"#).is_err());
+        assert!(parse_payload::<u32>("{}").unwrap_err().contains("invalid type: map"));
     }
 
     #[test]

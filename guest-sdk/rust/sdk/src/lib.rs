@@ -39,6 +39,7 @@
 //! # Arguments
 //!
 //! The first argument is the payload, of any type that serde can deserialize ([`FromJson`]).
+//! A function without a payload takes `()`, which accepts `{}` and `null`.
 //! A payload that can't be parsed makes the job dead immediately, with the path and serde's message:
 //! ``bad payload at `items[2].price`: invalid type: string "x", expected f64 at line 1 column 52``.
 //!

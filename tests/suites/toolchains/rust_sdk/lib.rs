@@ -14,11 +14,13 @@ enum Action {
     Report,
     Customize,
     Panic,
+    LogEverything,
 }
 
 fn act(action: Action, ctx: &Context) -> Result<Value> {
     let attempts = ATTEMPTS.fetch_add(1, Ordering::Relaxed) + 1;
     log::debug!("debug of {}", ctx.job_id());
+    log::debug!(target: "a_library", "parameters of a query");
     log::info!("info of {}", ctx.job_id());
     print!("unfinished line of {}", ctx.job_id());
     match action {
@@ -26,6 +28,10 @@ fn act(action: Action, ctx: &Context) -> Result<Value> {
         Action::Customize => {
             log::set_max_level(log::LevelFilter::Info);
             std::panic::set_hook(Box::new(|_| log::error!("the handler's own hook")));
+        }
+        Action::LogEverything => {
+            log::set_max_level(log::LevelFilter::Trace);
+            log::debug!(target: "a_library", "details");
         }
         Action::Panic => panic!("as requested"),
     }

@@ -64,10 +64,15 @@ impl Logger {
 
 impl Log for Logger {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        metadata.level() <= Level::Debug
+        // The debug records of libraries often hold data, such as the parameters of a query.
+        let has_debug = self.is_own(metadata.target()) || log::max_level() == LevelFilter::Trace;
+        metadata.level() <= if has_debug { Level::Debug } else { Level::Info }
     }
 
     fn log(&self, record: &Record<'_>) {
+        if !self.enabled(record.metadata()) {
+            return;
+        }
         let level = match record.level() {
             Level::Error => host_log::Level::Error,
             Level::Warn => host_log::Level::Warn,
