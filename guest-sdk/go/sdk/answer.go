@@ -26,9 +26,26 @@ type Answer struct {
 	Kind    Kind
 	Message string
 	After   time.Duration
+	// wrapper is what fmt.Errorf returned, if the format had a %w.
+	wrapper error
 }
 
-func (answer Answer) answer() Answer { return answer }
+// failure returns an Answer whose message is that of formatted, and which wraps the same errors.
+func failure(kind Kind, after time.Duration, formatted error) Answer {
+	answer := Answer{Kind: kind, Message: formatted.Error(), After: after}
+	switch formatted.(type) {
+	case interface{ Unwrap() error }, interface{ Unwrap() []error }:
+		answer.wrapper = formatted
+	}
+	return answer
+}
+
+func (answer Answer) answer() Answer {
+	return Answer{Kind: answer.Kind, Message: answer.Message, After: answer.After}
+}
+
+// Unwrap leads to the errors that the message has included with %w.
+func (answer Answer) Unwrap() error { return answer.wrapper }
 
 func (answer Answer) Error() string {
 	if answer.Kind == KindSnooze {
@@ -39,17 +56,17 @@ func (answer Answer) Error() string {
 
 // Retry fails the attempt. The job runs again after the backoff of its type.
 func Retry(format string, args ...any) error {
-	return Answer{Kind: KindRetry, Message: fmt.Sprintf(format, args...)}
+	return failure(KindRetry, 0, fmt.Errorf(format, args...))
 }
 
 // RetryAfter fails the attempt. The job runs again after this delay.
 func RetryAfter(delay time.Duration, format string, args ...any) error {
-	return Answer{Kind: KindRetryAfter, Message: fmt.Sprintf(format, args...), After: delay}
+	return failure(KindRetryAfter, delay, fmt.Errorf(format, args...))
 }
 
-// Fatal makes the job dead immediately.
+// Fatal makes the job dead immediately. Like Retry and RetryAfter, it formats as fmt.Errorf does, including %w.
 func Fatal(format string, args ...any) error {
-	return Answer{Kind: KindFatal, Message: fmt.Sprintf(format, args...)}
+	return failure(KindFatal, 0, fmt.Errorf(format, args...))
 }
 
 // Snooze is not a failure: the job runs again after this delay, and the attempt isn't counted.

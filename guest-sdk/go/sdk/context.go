@@ -35,7 +35,7 @@ type Context struct {
 	hasEnded     atomic.Bool
 }
 
-// ErrAttemptEnded is the error of a call on the Context of an earlier attempt.
+// ErrAttemptEnded is returned by a call on the Context of an earlier attempt.
 var ErrAttemptEnded = errors.New("this *jobq.Context belongs to an attempt that has ended; use that of the running job")
 
 // NewContext returns the attempt of a job that runs on this host. Call it on the goroutine that runs the handler.
@@ -58,7 +58,7 @@ func (ctx *Context) End() {
 	ctx.cancel()
 }
 
-// HasOpenCalls reports whether a goroutine is blocked in a step or a wait. After Settle, it stays blocked for good.
+// HasOpenCalls reports whether a goroutine is blocked in a step or a wait. After Settle, it stays blocked forever.
 // The bindings call it; handlers don't.
 func (ctx *Context) HasOpenCalls() bool { return ctx.scheduler.blocked.Load() > 0 }
 

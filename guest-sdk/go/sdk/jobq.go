@@ -7,7 +7,7 @@
 //
 // Nothing here needs WebAssembly, so handlers can be tested natively; see Fake. README.md is a tour of the API.
 //
-// `jobq plugin build` replaces this directory with the SDK of its own version, so don't edit it.
+// `jobq plugin build` replaces this directory with the SDK for its version of jobq, so don't edit it.
 package jobq
 
 import (
@@ -23,13 +23,13 @@ type handler func(*Context, json.RawMessage) (json.RawMessage, error)
 // registered holds the functions of the component.
 var registered struct {
 	byType map[string]handler
-	// fallback is the function of Handle, or nil.
+	// fallback is the function passed to Handle, or nil.
 	fallback handler
 }
 
 // Handle registers the function for every job type of the component that has none from HandleType.
 //
-// Call it in main, which runs once per instance, before the first job, and must return. A second call panics.
+// Call it in main, which runs at the start of an instance's first attempt and must return. A second call panics.
 //
 // The payload is parsed from JSON, and the job is dead if it isn't a P. The result is written as JSON. AnswerOf says
 // what an error means for the job.
@@ -51,7 +51,7 @@ func HandleType[P, R any](jobType string, handle func(*Context, P) (R, error)) {
 }
 
 // Dispatch calls the function that is registered for the type of the job. If there is none, the job is retried, because
-// a deployment may bring it.
+// a deployment may add one.
 //
 // The bindings call it for every attempt. A test can call main once, and then pass Dispatch to Attempt.
 func Dispatch(ctx *Context, payload json.RawMessage) (json.RawMessage, error) {

@@ -81,3 +81,11 @@ func TestAContextEndsWithItsAttempt(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAnswerWrapsLikeErrorf(t *testing.T) {
+	declined := Retry("declined")
+	err := Fatal("charging: %w", declined)
+	if !errors.Is(err, declined) || AnswerOf(err) != (Answer{Kind: KindFatal, Message: "charging: declined"}) {
+		t.Fatalf("got %#v", err)
+	}
+}

@@ -23,7 +23,7 @@ type Result struct {
 	Doubled int64 `json:"doubled"`
 }
 
-// main runs before the first job. To serve several job types, call jobq.HandleType for each.
+// main runs once per instance. To serve several job types, call jobq.HandleType for each.
 func main() {
 	jobq.Handle(handle)
 }

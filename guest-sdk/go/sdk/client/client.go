@@ -26,13 +26,13 @@ type Config struct {
 	Timeout time.Duration
 	// Transport sends the requests. Set it for your own TLS settings or instrumentation.
 	Transport http.RoundTripper
-	// Table is `queue.table` of jobq.toml, which transactions need. It defaults to "jobs".
+	// Table is `queue.table` in jobq.toml, which transactions need. It defaults to "jobs".
 	Table string
-	// Schema is `queue.schema` of jobq.toml, which transactions on PostgreSQL need. It defaults to "jobq".
+	// Schema is `queue.schema` in jobq.toml, which transactions on PostgreSQL need. It defaults to "jobq".
 	Schema string
 }
 
-// Client is the client of one queue. It is safe for concurrent use, and keeps connections open, so create only one.
+// Client is a client for one queue. It is safe for concurrent use, and keeps connections open, so create only one.
 type Client struct {
 	url     *url.URL
 	token   string

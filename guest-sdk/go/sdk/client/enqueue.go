@@ -28,7 +28,7 @@ func (enqueued *Enqueued) isComplete() bool {
 
 // Enqueue adds a job through the daemon. The options may be nil.
 //
-// The payload is encoded with [encoding/json], except that a []byte must be JSON already, and nil is `{}`.
+// The payload is encoded with [encoding/json], except that a []byte must already be JSON, and nil is `{}`.
 //
 // While the daemon is unreachable, the request is retried until [Config.Timeout], and a retry never adds the job
 // twice. If the call fails with [Error.OutcomeUnknown], repeating it is safe only with [JobOptions.IdempotencyKey].
@@ -203,7 +203,7 @@ func (q queue) insertJob(ctx context.Context, job newJob) (string, error) {
 	return s.run(ctx, insert+` RETURNING id`)
 }
 
-// row returns only the columns that the job sets, because a PostgreSQL role may lack the right to insert others.
+// row returns only the columns that the job sets, because a PostgreSQL role may lack the privilege to insert others.
 func (s *statement) row(job newJob) (columns, values []string, err error) {
 	set := func(column, value string) {
 		columns = append(columns, column)

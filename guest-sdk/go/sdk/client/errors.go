@@ -18,7 +18,7 @@ func (code Code) Error() string {
 const (
 	ErrBadRequest      Code = "bad_request"       // An argument or an option is invalid.
 	ErrUnauthorized    Code = "unauthorized"      // The daemon needs a valid token.
-	ErrForbidden       Code = "forbidden"         // The token, or the PostgreSQL role, lacks a right.
+	ErrForbidden       Code = "forbidden"         // The token, or the PostgreSQL role, lacks a permission.
 	ErrNotFound        Code = "not_found"         // The job, its type or one of its parents doesn't exist.
 	ErrWrongState      Code = "wrong_state"       // The state of the job, or of a parent, doesn't allow this.
 	ErrOverCeiling     Code = "over_ceiling"      // An option exceeds the ceiling of a deployed type.
@@ -40,8 +40,8 @@ const (
 	ErrQueueNotFound      Code = "queue_not_found"     // The transaction's database lacks the queue's tables.
 )
 
-// Error is the error of a call that has failed. The others are a [JobFailedError], the error of the context that ends
-// [Client.Wait], and the errors of your database driver.
+// Error describes a failed call. A call can also return a [JobFailedError], the context's error from [Client.Wait], or
+// an error from your database driver.
 type Error struct {
 	// Code is the kind of the error.
 	Code Code
@@ -87,7 +87,7 @@ func (e *Error) Unwrap() error {
 	return e.Err
 }
 
-// JobFailedError is the error of [Client.Wait] for a job that is dead or cancelled.
+// JobFailedError is returned by [Client.Wait] for a job that is dead or cancelled.
 type JobFailedError struct {
 	Job *Job
 }

@@ -20,7 +20,7 @@ const (
 	Cancelled Status = "cancelled" // It was cancelled before it finished.
 )
 
-// Job is a job as it was when it was read.
+// Job is a snapshot of a job.
 type Job struct {
 	ID     string `json:"id"`
 	Type   string `json:"type"`
@@ -81,7 +81,7 @@ func (c *Client) Get(ctx context.Context, id string) (*Job, error) {
 }
 
 // Wait waits until a job has completed, and returns it. If the job is dead or cancelled, the error is a
-// [*JobFailedError]. To limit the wait, give ctx a deadline; the job isn't cancelled then.
+// [*JobFailedError]. To limit the wait, give ctx a deadline; reaching it doesn't cancel the job.
 func (c *Client) Wait(ctx context.Context, id string) (*Job, error) {
 	for {
 		job, err := c.read(ctx, id, longPoll)
@@ -105,7 +105,7 @@ func (c *Client) Wait(ctx context.Context, id string) (*Job, error) {
 }
 
 // Cancel cancels a job, and asks its handler to stop if it is running. It fails with [ErrWrongState] if the job has
-// finished. The request isn't retried, because a second one couldn't tell who has cancelled the job.
+// finished. The request isn't retried, because a second one couldn't tell who cancelled the job.
 func (c *Client) Cancel(ctx context.Context, id string) error {
 	path, err := pathOf(id)
 	if err != nil {

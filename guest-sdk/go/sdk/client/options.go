@@ -14,7 +14,7 @@ import (
 
 // JobOptions are the options of a new job. A field that is zero takes the default of the job's type.
 type JobOptions struct {
-	// In delays the start. A negative delay is none.
+	// In delays the start. A negative delay counts as zero.
 	In time.Duration
 	// At is the earliest start. It can't be combined with In.
 	At time.Time
@@ -56,7 +56,7 @@ func Priority(priority int32) *int32 {
 	return &priority
 }
 
-// newJob is a job that the daemon would accept, as far as that doesn't depend on its settings.
+// newJob is a job that has passed the checks that don't depend on the daemon's settings.
 type newJob struct {
 	JobOptions
 	jobType string
@@ -153,7 +153,7 @@ func isTraceparent(text string) bool {
 	return parts[0] != "ff" && strings.Trim(parts[1], "0") != "" && strings.Trim(parts[2], "0") != ""
 }
 
-// encodeJSON returns compact JSON. Bytes are taken to be JSON already, where json.Marshal would write them as base64.
+// encodeJSON returns compact JSON. It treats a []byte as JSON, whereas json.Marshal would write it as base64.
 func encodeJSON(what string, value any) (json.RawMessage, error) {
 	if encoded, ok := value.([]byte); ok {
 		value = json.RawMessage(encoded)
@@ -170,7 +170,7 @@ func encodeJSON(what string, value any) (json.RawMessage, error) {
 	return bytes.TrimSpace(buffer.Bytes()), nil
 }
 
-// milliseconds rounds up, so that a short duration doesn't become none.
+// milliseconds rounds up, so that a short duration doesn't become zero.
 func milliseconds(duration time.Duration) int64 {
 	whole := duration.Milliseconds()
 	if duration%time.Millisecond > 0 {

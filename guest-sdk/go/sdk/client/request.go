@@ -31,7 +31,7 @@ type request struct {
 
 // response is the body of a successful response.
 type response interface {
-	// isComplete tells the daemon's response from other JSON, such as a proxy's.
+	// isComplete distinguishes the daemon's response from other JSON, such as a proxy's.
 	isComplete() bool
 }
 

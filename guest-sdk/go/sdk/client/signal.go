@@ -28,8 +28,8 @@ func ByKey(jobType, key string) Recipient {
 type SentSignal struct {
 	// ID is the id of the job.
 	ID string `json:"id"`
-	// Duplicate is true if the job already had a signal of this name, whose value it keeps. That may be this call's
-	// own, if a response was lost.
+	// Duplicate is true if the job already had a signal of this name, and keeps that value. If a response was lost,
+	// the earlier signal may be from this call.
 	Duplicate bool `json:"duplicate"`
 }
 
@@ -162,7 +162,7 @@ var signalRefusals = []struct {
 	{"too many signals", ErrTooManySignals, ""},
 }
 
-// refusalOf returns any error that isn't a refusal unchanged.
+// refusalOf converts the trigger's refusal to an Error, and returns any other error unchanged.
 func refusalOf(err error, name string) error {
 	for _, refusal := range signalRefusals {
 		if strings.Contains(err.Error(), refusal.message) {

@@ -15,12 +15,18 @@ import (
 // after [ErrQueueNotFound], [ErrForbidden], or an error that isn't an [*Error].
 type Tx struct {
 	query func(ctx context.Context, sql string, arguments []any) (string, error)
-	// If it is false, the database may be either.
+	// If false, the database may be SQLite or PostgreSQL.
 	isPostgres bool
 }
 
+// SQLTx is the part of *sql.Tx that identifies it. Wrappers such as *sqlx.Tx fit too, but a connection or a pool doesn't.
+type SQLTx interface {
+	QueryContext(ctx context.Context, query string, arguments ...any) (*sql.Rows, error)
+	Commit() error
+}
+
 // SQL wraps a transaction of [database/sql], with any driver for SQLite or PostgreSQL.
-func SQL(tx *sql.Tx) Tx {
+func SQL(tx SQLTx) Tx {
 	query := func(ctx context.Context, sql string, arguments []any) (string, error) {
 		rows, err := tx.QueryContext(ctx, sql, arguments...)
 		if err != nil {
@@ -63,7 +69,7 @@ type rows interface {
 	Err() error
 }
 
-// firstValue returns the text in the first row, or an empty string. It reads to the end, where an error may be.
+// firstValue returns the text in the first row, or an empty string. It reads all rows, so as not to miss an error.
 func firstValue(rows rows) (string, error) {
 	var value string
 	if rows.Next() {
@@ -124,7 +130,7 @@ func atomically[T any](ctx context.Context, q queue, body func() (T, error)) (T,
 	}
 	result, failure := body()
 
-	// Half of the statements must not remain because the context has ended.
+	// A cancelled context must not leave the statements half applied.
 	ctx = context.WithoutCancel(ctx)
 	if failure != nil {
 		if _, err := q.query(ctx, `ROLLBACK TO SAVEPOINT jobq`, nil); err != nil {
@@ -179,7 +185,7 @@ func (q queue) explain(err error) error {
 	}
 	if state == undefinedTable || state == undefinedSchema || strings.Contains(err.Error(), "no such table: ") {
 		detail := "this database has no queue " + q.prefix + `"`
-		hint := "point `queue.database` at it and run `jobq migrate`, or set the client's Table and Schema"
+		hint := "set `queue.database` to this database and run `jobq migrate`, or set the client's Table and Schema"
 		return &Error{Code: ErrQueueNotFound, Detail: detail, Hint: hint, Err: err}
 	}
 	if state == insufficientPrivilege {

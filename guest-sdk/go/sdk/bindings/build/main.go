@@ -82,7 +82,7 @@ type toolchain struct {
 	root string
 }
 
-// findToolchain returns the one that `go` selects for the module.
+// findToolchain returns the toolchain that `go` selects for the module.
 func findToolchain(workDir string) (toolchain, error) {
 	printed, err := exec.Command("go", "env", "GOROOT", "GOMODCACHE").Output()
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 //go:embed _overlay
 var overlayFiles embed.FS
 
-// A replacement is a function of the standard library that overlayFiles defines anew.
+// A replacement is a function of the standard library that overlayFiles redefines.
 type replacement struct {
 	// file is relative to GOROOT/src.
 	file     string

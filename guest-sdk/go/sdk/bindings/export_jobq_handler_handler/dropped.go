@@ -12,7 +12,7 @@ import (
 // sdkPath is the import path of the SDK, which is a directory in the root of the handler's module.
 const sdkPath = "plugin.local/jobq"
 
-// labelledStacks covers the goroutines that attempts have started, directly or not, because those inherit their labels.
+// labelledStacks covers the goroutines that attempts have started, directly or not, because they inherit labels.
 //
 //go:linkname labelledStacks runtime.labelledStacks
 var labelledStacks func() [][]uintptr

@@ -89,7 +89,7 @@ func run(job jobq_handler_types.Job) (string, error) {
 	stopWatching()
 	host.revoke()
 	ctx.End()
-	// That has woken those that watch the context.
+	// Ending the context has woken the goroutines that watch it.
 	poller.Drain()
 	if ctx.HasOpenCalls() {
 		jobq_handler_reuse.Retire(jobq_handler_reuse.Reason_OpenWait)

@@ -15,7 +15,7 @@ import (
 //go:linkname Uninterrupted runtime.uninterrupted
 var Uninterrupted func(func())
 
-// SetFrozen starts or ends a time like that of Uninterrupted, which may last from one call by the host to the next.
+// SetFrozen starts or ends an Uninterrupted period that may last from one call by the host to the next.
 //
 //go:linkname SetFrozen runtime.setFrozen
 var SetFrozen func(bool)

@@ -122,7 +122,7 @@ func denial(grant string) error {
 		"the attempt's log has the exact setting"}
 }
 
-// explained is an error of the system, with a message that says what it means in jobq.
+// explained is a system error, with a message that says what it means in jobq.
 type explained struct {
 	errno   syscall.Errno
 	message string

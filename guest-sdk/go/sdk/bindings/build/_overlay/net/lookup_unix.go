@@ -15,7 +15,7 @@ import (
 func hostLookup(ctx context.Context, name string) ([]netip.Addr, error)
 
 const (
-	errOnlyAddresses = unsupportedError("a jobq handler can only look up the addresses of a host: configure its name")
+	errOnlyAddresses = unsupportedError("a jobq handler can only look up addresses: connect to the server's own name")
 	errOwnResolver   = unsupportedError("jobq resolves a handler's names itself: remove Resolver.Dial")
 )
 

@@ -62,7 +62,7 @@ func socket(
 		return nil, errBinding
 	}
 
-	// The socket has no descriptor, so whatever is done with that of a RawConn fails with EBADF.
+	// The socket has no descriptor, so any use of a RawConn's descriptor fails with EBADF.
 	fd := &netFD{pfd: poll.FD{Sysfd: -1}, family: family, sotype: sotype, net: network}
 	if control != nil {
 		if err := control(ctx, tcpNetwork(family), remote.String(), newRawConn(fd)); err != nil {

@@ -22,7 +22,7 @@ var uninterrupted = func(f func()) {
 	}
 }
 
-// setFrozen starts or ends a time in which no other goroutine runs and no garbage is collected.
+// setFrozen starts or ends a period in which no other goroutine runs and no garbage is collected.
 //
 //go:linkname setFrozen
 var setFrozen = func(isFrozen bool) {
