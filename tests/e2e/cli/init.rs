@@ -58,17 +58,11 @@ fn init_keeps_other_files_that_exist() {
     let project = TestProject::new("");
     project.plugin("echo", "echo");
     fs::remove_file(project.path("jobq.toml")).unwrap();
-    fs::write(project.path(".gitignore"), "target\n").unwrap();
+    fs::write(project.path(".gitignore"), "target\n.env").unwrap();
     fs::write(project.path("AGENTS.md"), "mine\n").unwrap();
     let output = project.jobq(&["init"]);
     assert_eq!(output.code, 0, "{output:?}");
-    assert!(
-        output
-            .stderr
-            .contains("`.gitignore` exists and was not changed; make sure that it has /jobq.db*, /.jobq/, .env"),
-        "{output:?}"
-    );
-    assert_eq!(fs::read_to_string(project.path(".gitignore")).unwrap(), "target\n");
+    assert_eq!(fs::read_to_string(project.path(".gitignore")).unwrap(), "target\n.env\n/jobq.db*\n/.jobq/\n");
     assert_eq!(fs::read_to_string(project.path("AGENTS.md")).unwrap(), "mine\n");
     assert!(project.path("AGENTS.jobq.md").exists() && output.stderr.contains("refer to `AGENTS.jobq.md`"));
     assert!(project.jobq(&["check"]).stdout.contains("types that can be served: echo"));

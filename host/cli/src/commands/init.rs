@@ -10,8 +10,8 @@ use serde::Serialize;
 use crate::bundled;
 use crate::commands::plugin::application::Ecosystem;
 use crate::commands::plugin::component::{cargo, go};
-use crate::commands::plugin::project::Language;
 use crate::commands::plugin::project::template::GO_IMPORT_PATH;
+use crate::commands::plugin::project::{Language, ignore_in_git};
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output;
@@ -19,9 +19,9 @@ use crate::print::output::print_stderr;
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
-Creates `jobq.toml`, `plugins/`, a `.gitignore` for the database and `.jobq/`,
-and `AGENTS.md`, a short guide for coding agents. Existing files are never
-overwritten.
+Creates `jobq.toml`, `plugins/` and `AGENTS.md`, a short guide for coding agents,
+and adds the database, `.jobq/` and `.env` to `.gitignore`. Existing files are
+never overwritten.
 
 Beside a `Cargo.toml`, `go.mod`, `package.json` or `pyproject.toml`, the guide is
 for that language, and the settings have `reuse = true`. A Go module also gets
@@ -43,7 +43,7 @@ reuse = true
 
 /// The `.gitignore` entries: the database files, the cache of a user without a home directory, and the secrets that
 /// `jobq dev` reads.
-const IGNORED: &str = "/jobq.db*\n/.jobq/\n.env\n";
+const IGNORED: [&str; 3] = ["/jobq.db*", "/.jobq/", ".env"];
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -85,11 +85,8 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         fs::create_dir(&plugins).with_context(|| format!("cannot create `{}`", plugins.display()))?;
         files.push("plugins/");
     }
-    if create(&dir.join(".gitignore"), IGNORED)? {
+    if ignore_in_git(dir, &IGNORED)? {
         files.push(".gitignore");
-    } else {
-        let lines = IGNORED.lines().collect::<Vec<_>>().join(", ");
-        print_stderr(format!("note: `.gitignore` exists and was not changed; make sure that it has {lines}"));
     }
     let guide = agent_guide(dir, &languages);
     if create(&dir.join("AGENTS.md"), &guide)? {

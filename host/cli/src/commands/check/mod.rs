@@ -428,7 +428,7 @@ fn check_directories(settings: &Settings, written: &Written, deployed: &BTreeSet
     let has_other_handlers = !deployed.is_empty() || job_types.has_ceilings() || job_types.external().next().is_some();
     if !plugins.is_dir() && !has_other_handlers {
         let message = format!("there is no plugin directory `{}`", plugins.display());
-        let help = "run `jobq plugin build` if your handlers are in jobs/, or create it and add your plugins: \
+        let help = "run `jobq plugin build` if your handlers are in jobs/, or create the directory and add your plugins: \
                     NAME.js, NAME.ts, NAME.py or NAME.wasm serves the type NAME";
         findings.problems.push(written.problem(&["plugins", "dir"], message, "does not exist", help));
     }

@@ -20,7 +20,7 @@ pub(super) enum Build {
     No,
 }
 
-/// The results of builds that may be deployed.
+/// The built files that may be deployed.
 pub(super) enum BuiltFiles {
     /// Those that this command has brought up to date.
     Current(Vec<Built>),
@@ -77,7 +77,7 @@ impl BuiltFiles {
         Ok((Self::Current(built), file))
     }
 
-    /// Returns the SHA-256 of `file` if the build knows it. Hashing large files takes longer than the rest of a dry run.
+    /// Returns the SHA-256 of `file` if the build knows it. Hashing large files would dominate a dry run.
     pub(super) fn digest_of(&self, file: &Path) -> Option<Digest> {
         let Self::Current(built) = self else { return None };
         let file = file.canonicalize().ok()?;

@@ -15,7 +15,7 @@ use crate::commands::run::dev::FirstBuild;
 use crate::context::Context;
 use crate::print::output::print_stderr;
 
-/// Runs until `processes` is stopped. Components that are added meanwhile are built too.
+/// Runs until `processes` is stopped. Also builds components that are added later.
 pub(super) fn watch(
     target: &Target,
     first_build: FirstBuild,

@@ -83,7 +83,7 @@ fn nothing_to_build(dir: Option<&Path>) -> Failure {
     )
 }
 
-/// Builds the handlers of `target` into the plugin directory. A component that fails doesn't hold up the others.
+/// Builds the handlers of `target` into the plugin directory. A component that fails doesn't stop the others.
 pub(crate) fn build_all(target: &Target, settings: &Settings, context: &Context) -> anyhow::Result<Vec<Built>> {
     let components = target.components();
     let mut applications = target.applications();
@@ -182,7 +182,7 @@ fn load_once(built: &Built, plugin: &PluginFile, sandbox: &Sandbox, cache: &Cach
     let version =
         version.map_err(|error| Failure::new(Code::Problems, format!("`{file}` cannot be loaded: {error}")))?;
     let loaded = Loaded { digest: version.digest(), note: version.plugin().note().cloned() };
-    // Without a record, the next build only loads the file again.
+    // If this fails, the next build just loads the file again.
     _ = record.write(&loaded);
     Ok(loaded)
 }

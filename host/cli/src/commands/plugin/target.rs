@@ -22,7 +22,7 @@ pub(crate) struct Target {
 }
 
 impl Target {
-    /// Returns the target `dir`, or else the project's `jobs/`. The name of a component there also stands for it.
+    /// Returns the target `dir`, or else the project's `jobs/`. `dir` may also name a component in `jobs/`.
     pub(crate) fn find(dir: Option<&Path>, settings: &Settings) -> anyhow::Result<Self> {
         let jobs = project_root(settings)?.join(HANDLER_DIR);
         let Some(dir) = dir else { return Ok(Self { dir: jobs, is_named: false }) };
@@ -53,7 +53,7 @@ impl Target {
         }
     }
 
-    /// Returns the components that it has now.
+    /// Returns its current components.
     pub(crate) fn components(&self) -> Vec<Component> {
         match self.only_component() {
             Some(component) => vec![component],
@@ -92,7 +92,7 @@ impl Target {
                 let manifest = ecosystem.manifest();
                 let name = self.dir.file_name().unwrap_or_default().display();
                 let message = format!("the handlers in {name}/ cannot be bundled, because there is no {manifest}");
-                let hint = format!("create a {manifest} beside it; a script in the plugin directory needs none");
+                let hint = format!("create a {manifest} beside {name}/; a script in the plugin directory needs none");
                 return Err(Failure::new(Code::Problems, message).hint(hint));
             }
         }
@@ -115,6 +115,9 @@ pub(crate) fn project_root(settings: &Settings) -> anyhow::Result<PathBuf> {
     let Some(project) = current.ancestors().find(|dir| dir.join("jobq.toml").is_file() && has_handlers(dir)) else {
         return Ok(current);
     };
-    let failure = Failure::new(Code::NotFound, format!("there is no jobq.toml here, but in `{}`", project.display()));
+    let failure = Failure::new(
+        Code::NotFound,
+        format!("there is no jobq.toml here, but there is one in `{}`", project.display()),
+    );
     Err(failure.hint("run the command there, or start another project here with `jobq init`").into())
 }

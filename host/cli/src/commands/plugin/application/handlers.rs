@@ -41,7 +41,7 @@ impl HandlerFile {
     }
 }
 
-/// Whether the name of a file or directory among the handlers says that it isn't one.
+/// Whether `name` marks a file or directory as hidden or shared, and so not a handler.
 pub(crate) fn is_hidden_or_shared(name: &str) -> bool {
     name.starts_with(['.', '_'])
 }

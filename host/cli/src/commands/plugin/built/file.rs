@@ -1,4 +1,4 @@
-//! One plugin of a build, on its way to the plugin directory.
+//! Stages a built plugin, and publishes it to the plugin directory.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use super::origin::{STAGING_DIR, is_built, record_component, staging_path};
 use crate::commands::plugin::project::lock_dir;
 use crate::exit::{Code, Failure};
 
-/// One plugin of a build. The bundlers report their files in this form, and so does `jobq plugin build`.
+/// A built plugin. The bundlers and `jobq plugin build` report their files in this form.
 #[derive(Debug, Deserialize, Serialize)]
 pub(crate) struct Built {
     /// The path in the plugin directory, relative to the current directory.
@@ -20,7 +20,7 @@ pub(crate) struct Built {
     bytes: u64,
     /// Whether the file is new, as opposed to being up to date.
     pub(crate) changed: bool,
-    /// Where the new file waits, unless `file` is already current. It has the same file name.
+    /// Where the new file is staged, unless `file` is already current. It has the same file name.
     #[serde(default, skip_serializing)]
     staged: Option<PathBuf>,
     /// The SHA-256 of the file, once it is known to load.

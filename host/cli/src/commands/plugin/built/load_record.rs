@@ -28,7 +28,7 @@ pub(crate) struct Loaded {
 }
 
 impl LoadRecord {
-    /// Call this before the load, so that a plugin which is replaced meanwhile doesn't count as loaded.
+    /// Call this before the load, so that a plugin that is replaced during it doesn't count as loaded.
     pub(crate) fn of(built: &Built, options: &LoadOptions, sandbox: &SandboxOptions) -> io::Result<Self> {
         let name = built.file.file_name().unwrap_or_default().to_string_lossy();
         // If the engine can't be read, the load fails and says why.

@@ -1,6 +1,6 @@
 //! The files that a build writes to the plugin directory: the bundles of scripts, and components.
 //!
-//! A new file waits in `.staged/` until it is known to load, and is then renamed, so a daemon never reads half of one.
+//! A new file waits in `.staged/` until it is known to load, and is then renamed, so no daemon reads a partial file.
 
 mod file;
 mod load_record;

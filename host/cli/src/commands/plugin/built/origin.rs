@@ -1,4 +1,4 @@
-//! Tells the plugins that a build has written from those that the user has put there, and keeps the former out of Git.
+//! Distinguishes built plugins from the user's own files, and keeps the built ones out of Git.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -13,7 +13,7 @@ pub(super) const STAGING_DIR: &str = ".staged";
 /// How a JavaScript bundle begins. `guest-sdk/js/bundler/plugin-dir.js` writes this.
 const JAVASCRIPT_MARKER: &[u8] = b"// Bundled by jobq from ";
 
-/// The line of `.gitignore` from which on the file is jobq's.
+/// The line that starts jobq's part of `.gitignore`.
 const HEADER: &str = "# jobq builds these files, and rewrites this list.\n";
 
 /// Returns the path in the staging directory that has the name of the plugin `file`, followed by `suffix`.
@@ -65,7 +65,7 @@ pub(crate) fn ignore_built(dir: &Path, coming: impl IntoIterator<Item = String>)
     fs::create_dir_all(dir)?;
     let existing = fs::read_dir(dir)?.flatten().filter(|file| is_built(&file.path()));
     let mut names: BTreeSet<String> = existing.filter_map(|file| file.file_name().into_string().ok()).collect();
-    // A file of the same name makes the build fail, and mustn't vanish from Git meanwhile.
+    // A user's file of the same name fails the build, and Git must not ignore it.
     names.extend(coming.into_iter().filter(|name| !dir.join(name).exists()));
     names.insert(format!("{STAGING_DIR}/"));
 

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::{env, fs, io};
+use std::{env, fs};
 
 use anyhow::Context as _;
 use serde::Deserialize;
@@ -12,7 +12,7 @@ use walkdir::WalkDir;
 use super::sdk::Sdk;
 use super::source_dir::SourceDir;
 use crate::commands::plugin::project::template::RUST_SDK;
-use crate::commands::plugin::project::{add_rust_target, is_generated, require};
+use crate::commands::plugin::project::{add_rust_target, ignore_in_git, is_generated, require};
 use crate::exit::{Code, Failure};
 
 pub(crate) const MANIFEST: &str = "Cargo.toml";
@@ -32,7 +32,7 @@ panic = "abort"
 strip = "debuginfo"
 "#;
 
-/// tokio has sockets for WASI only with these flags, and so has every crate that is built on it.
+/// tokio, and every crate that is built on it, needs these flags for sockets on WASI.
 const RUSTFLAGS: [&str; 2] = ["--cfg", "tokio_unstable"];
 
 const WRONG_TYPE: &str = "cannot edit Cargo.toml, because a key of `[workspace]` has the wrong type";
@@ -71,7 +71,7 @@ pub(crate) struct Workspace {
 /// The part of Cargo's JSON messages that names what it has built.
 #[derive(Deserialize)]
 struct Artifact {
-    /// It starts with `path+` for a local package.
+    /// Starts with `path+` for a local package.
     package_id: String,
     manifest_path: PathBuf,
     filenames: Vec<PathBuf>,
@@ -87,7 +87,7 @@ impl Workspace {
         Some(Self { root: root.to_path_buf() })
     }
 
-    /// Excludes `dir`, which isn't a package, if a glob among the members would match it. Returns whether it has.
+    /// Excludes `dir`, which isn't a package, if a glob among the members would match it. Returns whether it did.
     pub(crate) fn exclude_from_glob(&self, dir: &Path) -> anyhow::Result<bool> {
         let mut manifest = read_manifest(&self.root)?;
         let path = dir.strip_prefix(&self.root)?.to_string_lossy();
@@ -115,7 +115,7 @@ impl Workspace {
             paths.push(RUST_SDK.to_owned());
         }
         if is_new {
-            self.ignore_target().context("cannot write `.gitignore`")?;
+            ignore_in_git(&self.root, &["/target/"])?;
         }
         self.write_manifest(&format!("{manifest}{profile}"))?;
         Ok(paths)
@@ -141,14 +141,6 @@ impl Workspace {
     fn write_manifest(&self, text: &str) -> anyhow::Result<()> {
         let file = self.root.join(MANIFEST);
         fs::write(&file, text).with_context(|| format!("cannot write `{}`", file.display()))
-    }
-
-    fn ignore_target(&self) -> io::Result<()> {
-        let file = self.root.join(".gitignore");
-        let old = if file.exists() { fs::read_to_string(&file)? } else { String::new() };
-        let mut new: String = old.lines().map(|line| format!("{line}\n")).collect();
-        new += "/target/\n";
-        fs::write(file, new)
     }
 
     /// Builds one package. Building several at once would unify their features, so that a component would depend on
@@ -269,7 +261,7 @@ fn table_in<'a>(parent: &'a mut dyn TableLike, key: &str) -> Option<&'a mut dyn 
     parent.get_mut(key)?.as_table_like_mut()
 }
 
-/// Adds `path` to the list `key`, unless that has it, or has a glob for all of its directory.
+/// Adds `path` to the list `key`, unless the list already has it or a glob for its whole directory.
 fn add_to_list(table: &mut dyn TableLike, key: &str, path: &str) -> Option<()> {
     if lists(table.get(key), path) || lists(table.get(key), &glob_for(path)) {
         return Some(());

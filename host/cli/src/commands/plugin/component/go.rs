@@ -23,14 +23,14 @@ const OLDEST_MINOR: u32 = 24;
 
 const WASI: [(&str, &str); 2] = [("GOOS", "wasip1"), ("GOARCH", "wasm")];
 
-/// Makes `go list` print an [`Import`]. A module has no version if it is in the workspace, or is replaced by a directory.
+/// Makes `go list` print an [`Import`]. A module has no version if it is in the workspace or replaced by a directory.
 const IMPORT_FORMAT: &str =
     "{{.ImportPath}}{{with .Module}}{{with or .Replace .}}{{if and .Dir (not .Version)}} {{.Dir}}{{end}}{{end}}{{end}}";
 
 /// A package that a handler depends on.
 struct Import {
     path: String,
-    /// The directory of its module, unless that is downloaded.
+    /// The directory of its module, if the module is local.
     local_module: Option<PathBuf>,
 }
 
@@ -50,7 +50,7 @@ impl Module {
         dir.ancestors().find(|dir| dir.join(MANIFEST).is_file()).map(Self::at)
     }
 
-    /// Writes `go.mod`, unless it exists. Returns whether it has.
+    /// Writes `go.mod`, unless it exists. Returns whether it did.
     pub(crate) fn create(&self) -> anyhow::Result<bool> {
         let file = self.root.join(MANIFEST);
         if file.exists() {
@@ -75,7 +75,7 @@ impl Module {
         self.sdk().is_ok_and(|sdk| sdk.is_installed())
     }
 
-    /// Creates or updates the module's copy of the SDK. Returns whether that has changed a file.
+    /// Creates or updates the module's copy of the SDK. Returns whether a file changed.
     pub(crate) fn refresh_sdk(&self) -> anyhow::Result<bool> {
         let version = self.directive("go")?.unwrap_or_default();
         let minor = version.split(|c: char| !c.is_ascii_digit()).nth(1).and_then(|minor| minor.parse().ok());
@@ -141,14 +141,14 @@ impl Module {
     }
 }
 
-/// Whether `dir` holds `package main`. One such file is enough, so that a mistake in another fails the build, instead of
-/// leaving the handler out of it.
+/// Whether `dir` holds `package main`. One such file is enough, so that a mistake in another fails the build instead of
+/// skipping the handler.
 pub(super) fn is_main_package(dir: &Path) -> bool {
     let is_source = |name: &str| name.ends_with(".go") && !name.ends_with("_test.go") && !is_hidden_or_shared(name);
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     let sources = entries.filter(|entry| is_source(&entry.file_name().to_string_lossy()));
     let mut texts = sources.filter_map(|entry| fs::read_to_string(entry.path()).ok());
-    // By convention, the tag `ignore` marks a program for `go generate`, which lies beside a library.
+    // By convention, the tag `ignore` marks a program for `go generate`, which sits beside a library.
     texts
         .any(|text| argument_of("package", &text) == Some("main") && argument_of("//go:build", &text) != Some("ignore"))
 }

@@ -1,7 +1,7 @@
 //! Handlers in compiled languages. Each is a directory, and is built into the plugin that has the directory's name.
 //!
 //! A Rust handler belongs to a [`cargo::Workspace`] and a Go handler to a [`go::Module`], which it shares with the
-//! application and one copy of the SDK. Any other has its own [`recipe`].
+//! application and one copy of the SDK. Any other handler has its own [`recipe`].
 
 pub(crate) mod cargo;
 pub(crate) mod go;
@@ -58,7 +58,7 @@ impl Component {
         Some(Self { dir: SourceDir { path: dir.to_owned() }, builder })
     }
 
-    /// Returns the directories with all of its sources, including the shared ones that its last build has used.
+    /// Returns the directories with all of its sources, including the shared ones that its last build used.
     pub(crate) fn source_roots(&self) -> Vec<PathBuf> {
         let mut roots = self.dir.recorded_dependencies(self.root());
         roots.push(self.root().to_owned());
@@ -74,7 +74,7 @@ impl Component {
     }
 
     /// Updates its copy of the SDK and runs its compiler. Calls `then` with the `.wasm` file, before another build can
-    /// replace that.
+    /// replace it.
     pub(crate) fn build<T>(&self, then: impl FnOnce(&Path) -> anyhow::Result<T>) -> anyhow::Result<T> {
         let _lock = lock_dir(&state_dir(self.root())?).with_context(|| format!("cannot lock `{STATE_DIR}`"))?;
         let output = match &self.builder {

@@ -1,6 +1,6 @@
 //! Components that bring their own build: a `build.sh` for any toolchain, or the `Makefile` of the C and Zig templates.
 //!
-//! Either writes a `.wasm` file to the component's directory, under a name of its own choosing.
+//! Either writes a `.wasm` file to the component's directory, under any name.
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirEntry};
@@ -13,7 +13,7 @@ use crate::exit::{Code, Failure};
 
 const SCRIPT: &str = "build.sh";
 
-/// The main source file of each template that has a `Makefile`, and what it is.
+/// The main source file of each template that has a `Makefile`, and its recipe.
 const TEMPLATES: [(&str, Recipe); 4] = [
     ("handler.zig", Recipe::Make { language: Language::Zig, has_sdk: true }),
     ("main.zig", Recipe::Make { language: Language::Zig, has_sdk: false }),

@@ -60,7 +60,7 @@ impl Sdk {
         {
             let path = self.dir.join(path);
             let message = format!("`{}` is where the SDK belongs, but there is no `{}`", path.display(), self.marker);
-            let hint = "move your files, or delete the incomplete SDK";
+            let hint = "jobq won't overwrite files that may be yours; move them, or delete the incomplete SDK";
             return Err(Failure::new(Code::Conflict, message).hint(hint).into());
         }
 

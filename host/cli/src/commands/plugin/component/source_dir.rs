@@ -27,14 +27,14 @@ impl SourceDir {
         format!("{}.wasm", self.name())
     }
 
-    /// Stores which of the local directories that the component depends on lie outside its workspace or module `root`.
+    /// Records the component's local dependencies that are outside `root`, its workspace or module.
     pub(super) fn record_dependencies(&self, root: &Path, dirs: impl Iterator<Item = PathBuf>) -> anyhow::Result<()> {
         let outside: BTreeSet<PathBuf> = dirs.filter(|dir| !dir.starts_with(root)).collect();
         let file = self.record_in(root);
         fs::write(&file, serde_json::to_vec(&outside)?).with_context(|| format!("cannot write `{}`", file.display()))
     }
 
-    /// Returns what the last build has passed to [`record_dependencies`](Self::record_dependencies).
+    /// Returns what the last build passed to [`record_dependencies`](Self::record_dependencies).
     pub(super) fn recorded_dependencies(&self, root: &Path) -> Vec<PathBuf> {
         let Ok(record) = fs::read(self.record_in(root)) else { return Vec::new() };
         serde_json::from_slice(&record).unwrap_or_default()
@@ -44,7 +44,7 @@ impl SourceDir {
         root.join(STATE_DIR).join(format!("{}.dependencies.json", self.name()))
     }
 
-    /// Runs one command of the build, and returns its stdout, unless that goes elsewhere.
+    /// Runs one command of the build, and returns its stdout, unless it is redirected.
     pub(super) fn run(&self, command: &mut Command) -> anyhow::Result<String> {
         let output = command.stderr(Stdio::inherit()).output().context("cannot start the build")?;
         if !output.status.success() {

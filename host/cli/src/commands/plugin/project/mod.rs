@@ -21,12 +21,30 @@ pub(crate) use self::unpack::unpack;
 /// The directory in a project where jobq keeps its own files.
 pub(super) const STATE_DIR: &str = ".jobq";
 
-/// Creates the directory for jobq's own files in `root`. It hides itself from Git, because `root` is the user's.
+/// Creates the directory for jobq's own files in `root`. Git ignores it, because `root` is the user's.
 pub(super) fn state_dir(root: &Path) -> anyhow::Result<PathBuf> {
     let dir = root.join(STATE_DIR);
     let created = fs::create_dir_all(&dir).and_then(|()| fs::write(dir.join(".gitignore"), "*\n"));
     created.with_context(|| format!("cannot write to `{}`", dir.display()))?;
     Ok(dir)
+}
+
+/// Appends the `patterns` that the `.gitignore` in `dir` lacks, and creates the file if necessary. Returns whether it has
+/// written anything.
+pub(crate) fn ignore_in_git(dir: &Path, patterns: &[&str]) -> anyhow::Result<bool> {
+    let file = dir.join(".gitignore");
+    let old = if file.exists() { fs::read_to_string(&file) } else { Ok(String::new()) };
+    let mut text = old.with_context(|| format!("cannot read `{}`", file.display()))?;
+    let missing: Vec<&str> = patterns.iter().copied().filter(|new| text.lines().all(|line| line != *new)).collect();
+    if missing.is_empty() {
+        return Ok(false);
+    }
+    if !text.is_empty() && !text.ends_with('\n') {
+        text.push('\n');
+    }
+    text.extend(missing.iter().map(|pattern| format!("{pattern}\n")));
+    fs::write(&file, text).with_context(|| format!("cannot write `{}`", file.display()))?;
+    Ok(true)
 }
 
 /// Creates `dir` if necessary and locks it. The lock is released when the returned file is dropped.

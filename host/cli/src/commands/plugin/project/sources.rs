@@ -81,7 +81,7 @@ impl Sources {
         Self(stamps)
     }
 
-    /// Like [`scan`](Self::scan), for several projects. One that lies in another has its own build output ignored.
+    /// Like [`scan`](Self::scan), for several projects. The build output of a nested project is ignored too.
     pub(crate) fn scan_all(dirs: &[PathBuf], outputs: &[PathBuf]) -> Self {
         let skipped = [dirs, outputs].concat();
         Self(dirs.iter().flat_map(|dir| Self::scan(dir, &skipped).0).collect())

@@ -106,7 +106,7 @@ pub(crate) fn files(language: Language, program: bool, name: &str) -> Vec<Templa
 /// Returns the files of the Rust SDK, relative to the workspace.
 pub(crate) fn rust_sdk() -> Vec<TemplateFile> {
     let mut files = copy_all("guest-sdk/rust/sdk/", &format!("{RUST_SDK}/"));
-    // `cargo fmt --all` also formats path dependencies, and the next build would take that for the user's changes.
+    // `cargo fmt --all` also formats path dependencies, and the next build would treat that as the user's edits.
     files.push(verbatim(&format!("{RUST_SDK}/rustfmt.toml"), b"disable_all_formatting = true\n"));
     files
 }
