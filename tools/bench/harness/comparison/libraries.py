@@ -45,8 +45,8 @@ SCRIPTS = [
 COMPONENTS = [
     Job("Rust template", "rust", 8000, has_effect=False),
     Job("Go template", "go", 4000, has_effect=False),
-    Job("Rust, with tokio-postgres", "rust/jobs/insert", 2000),
-    Job("Go, with pgx", "go/jobs/insert", 1200),
+    Job("Rust, with tokio-postgres", "rust/jobs/insert", 4000),
+    Job("Go, with pgx", "go/jobs/insert", 4000),
 ]
 
 # The other queues that run a component's job: BullMQ the same query with pg, and apalis the same function.

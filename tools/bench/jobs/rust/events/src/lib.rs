@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use tokio_postgres::NoTls;
+use tokio_postgres::types::Type;
 pub use tokio_postgres::{Client, Error};
 
 #[derive(Deserialize, Serialize)]
@@ -16,7 +17,8 @@ pub async fn connect(url: &str) -> Result<Client, Error> {
     Ok(client)
 }
 
+/// Takes one round trip, as the query does in pg and pgx. `execute` would prepare the statement in a separate one.
 pub async fn insert(client: &Client, event: &Event) -> Result<(), Error> {
-    client.execute("INSERT INTO events (n) VALUES ($1)", &[&event.n]).await?;
+    client.execute_typed("INSERT INTO events (n) VALUES ($1)", &[(&event.n, Type::INT4)]).await?;
     Ok(())
 }
