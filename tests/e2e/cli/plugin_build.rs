@@ -63,6 +63,7 @@ fn every_component_is_built_into_the_plugin_directory_and_kept_out_of_git() {
     assert!(ignored.contains("/crop.wasm\n/resize.wasm\n") && !ignored.contains("mine"), "{ignored}");
 
     save(&project, "resize", "noop");
+    fs::create_dir(project.path("crop")).unwrap();
     assert_eq!(project.jobq(&["plugin", "build", "crop"]).stdout, "plugins/crop.wasm is up to date\n");
     assert!(has_plugin(&project, "resize", "echo"));
 }

@@ -44,10 +44,6 @@ fn build(component: &Component, settings: &Settings, processes: &Processes) -> a
     if let Some(file) = &settings.file {
         command.arg("--config").arg(file);
     }
-    if !settings.plugins.dir.join(component.dir.plugin_name()).exists() {
-        print_stderr(format!("building {}", component.dir.name()));
-    }
-
     let Some(output) = processes.run(&mut command)? else { return Ok(()) };
     if output.status.success() {
         for built in Built::parse_all(&output.stdout)?.iter().filter(|built| built.changed) {

@@ -100,7 +100,12 @@ pub(crate) fn build_all(target: &Target, settings: &Settings, context: &Context)
     }
     let mut failures = Vec::new();
     for component in &components {
-        match component.build(|output| Built::stage_component(output, plugin_dir.join(component.dir.plugin_name()))) {
+        let file = plugin_dir.join(component.dir.plugin_name());
+        // A first build can take minutes, and the compilers are silent.
+        if !file.exists() {
+            print_stderr(format!("building {}", component.dir.name()));
+        }
+        match component.build(|output| Built::stage_component(output, file)) {
             Ok(file) => built.push(file),
             Err(error) => failures.push(error),
         }

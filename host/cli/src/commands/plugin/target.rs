@@ -26,9 +26,12 @@ impl Target {
     pub(crate) fn find(dir: Option<&Path>, settings: &Settings) -> anyhow::Result<Self> {
         let jobs = project_root(settings)?.join(HANDLER_DIR);
         let Some(dir) = dir else { return Ok(Self { dir: jobs, is_named: false }) };
-        let Some(dir) = [dir.to_owned(), jobs.join(dir)].into_iter().find(|dir| dir.is_dir()) else {
+        // The name comes first, because an application often has a package that is named like its handler.
+        let is_name = dir.file_name() == Some(dir.as_os_str()) && Component::at(&jobs.join(dir)).is_some();
+        let dir = if is_name { jobs.join(dir) } else { dir.to_owned() };
+        if !dir.is_dir() {
             return Err(Failure::new(Code::NotFound, format!("there is no directory `{}`", dir.display())).into());
-        };
+        }
         let real = dir.canonicalize().with_context(|| format!("cannot read `{}`", dir.display()))?;
         // A component that is a symbolic link has the link's name.
         let linked = std::path::absolute(&dir).ok().filter(|dir| dir.is_symlink() && Component::at(dir).is_some());
