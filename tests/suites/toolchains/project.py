@@ -122,10 +122,15 @@ class Project:
     def build_commands(self) -> str:
         return self.template.ecosystem.commands["Build"] if self.template.is_script else "jobq plugin build"
 
+    def follow_readme(self):
+        """Runs the commands in the README of an unchanged component."""
+        commands = re.search(r"^```sh\n(.*?)^```$", (self.source / "README.md").read_text(), re.M | re.S)[1]
+        return self.run(commands, self.test_environment())
+
     def test(self, env: dict):
-        """For a component, runs the commands of its README."""
-        if not self.template.is_script:
-            commands = re.search(r"^```sh\n(.*?)^```$", (self.source / "README.md").read_text(), re.M | re.S)[1]
+        """Runs the unit tests and the test cases of an application, or of a handler in Rust."""
+        if self.template.lang == "rust":
+            commands = f"cargo test; jobq plugin run {self.plugin} @{self.source}/cases.ndjson"
             return self.run(commands, self.test_environment() | env)
         if self.template.lang == "python":
             env = env | {"PYTHON_WITH_SDK": str(sdk.installed_for_python())}

@@ -30,7 +30,7 @@ def attempt(jobq, project, tmp_path):
 
 
 def test_cases(jobq, project):
-    project.test({})
+    execute(jobq, "plugin", "run", project.plugin, f"@{project.source}/cases.ndjson", cwd=project.dir)
 
 
 def test_tries(jobq, project):

@@ -139,7 +139,7 @@ def test_missing_tool_is_named(jobq, template, tmp_path):
 
 @needs("project")
 def test_own_tests(project):
-    project.test({})
+    project.follow_readme()
 
 
 def test_attempt_without_daemon(jobq, project):
