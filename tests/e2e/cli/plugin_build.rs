@@ -157,6 +157,19 @@ fn cargo_still_accepts_the_packages_that_a_project_had() {
 }
 
 #[test]
+fn a_project_inside_another_has_its_own_workspace_and_module() {
+    let outer = TestProject::new("");
+    let manifests = [("rust", "Cargo.toml", "[workspace]\n"), ("go", "go.mod", "module outer\ngo 1.27\n")];
+    outer.assert_exit(&["init", "shop"], 0, "");
+    for (language, manifest, text) in manifests {
+        fs::write(outer.path(manifest), text).unwrap();
+        let mut new = outer.command(&["plugin", "new", language, "--lang", language]);
+        assert!(new.current_dir(outer.path("shop")).output().unwrap().status.success());
+        assert!(outer.path("shop").join(manifest).exists() && read(&outer, manifest) == text, "{language}");
+    }
+}
+
+#[test]
 fn files_go_to_the_project_that_the_settings_belong_to() {
     let project = project();
     let mut inside = project.command(&["plugin", "build", "."]);

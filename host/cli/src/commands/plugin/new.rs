@@ -106,16 +106,19 @@ fn new_component(args: &Args, mut files: Vec<TemplateFile>, context: &Context) -
 
     // Where a new workspace or module goes.
     let new_root = if parent.starts_with(&project) { &project } else { &parent };
+    // One above the project that has its own settings belongs to another project, such as a checkout of jobq.
+    let may_join = |root: &Path| root.starts_with(new_root) || !root.join("jobq.toml").exists();
     let mut paths = Vec::new();
     match args.lang {
         Language::Rust => {
-            let workspace =
-                cargo::Workspace::containing(&parent).unwrap_or(cargo::Workspace { root: new_root.clone() });
+            let workspace = cargo::Workspace::containing(&parent).filter(|found| may_join(&found.root));
+            let workspace = workspace.unwrap_or(cargo::Workspace { root: new_root.clone() });
             let kind = if args.program { cargo::Kind::Program } else { cargo::Kind::Handler };
             paths.extend(workspace.add_member(&dir, kind)?.iter().map(|path| workspace.root.join(path)));
         }
         Language::Go => {
-            let module = go::Module::containing(&parent).unwrap_or(go::Module::at(new_root));
+            let module = go::Module::containing(&parent).filter(|found| may_join(&found.root));
+            let module = module.unwrap_or(go::Module::at(new_root));
             if module.create()? {
                 paths.push(module.root.join(go::MANIFEST));
             }
