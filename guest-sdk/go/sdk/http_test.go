@@ -28,14 +28,14 @@ func TestStatusDecidesBetweenRetryAndFatal(t *testing.T) {
 		headers map[string]string
 		want    Answer
 	}{
-		{404, nil, Answer{KindFatal, "GET https://api.example.com answered 404", 0}},
-		{404, map[string]string{"Retry-After": "9"}, Answer{KindFatal, "GET https://api.example.com answered 404", 0}},
-		{302, map[string]string{"location": "/login?token=1"}, Answer{KindFatal, "GET https://api.example.com answered 302, a redirect to /login", 0}},
-		{429, map[string]string{"Retry-After": "120"}, Answer{KindRetryAfter, "GET https://api.example.com answered 429", 2 * time.Minute}},
-		{429, map[string]string{"Retry-After": "soon"}, Answer{KindRetry, "GET https://api.example.com answered 429", 0}},
-		{503, map[string]string{"Retry-After": "Tue, 01 Dec 2026 00:01:30 GMT", "Date": date}, Answer{KindRetryAfter, "GET https://api.example.com answered 503", 90 * time.Second}},
-		{503, map[string]string{"Retry-After": date, "Date": date}, Answer{KindRetry, "GET https://api.example.com answered 503", 0}},
-		{500, nil, Answer{KindRetry, "GET https://api.example.com answered 500", 0}},
+		{404, nil, Answer{Kind: KindFatal, Message: "GET https://api.example.com answered 404"}},
+		{404, map[string]string{"Retry-After": "9"}, Answer{Kind: KindFatal, Message: "GET https://api.example.com answered 404"}},
+		{302, map[string]string{"location": "/login?token=1"}, Answer{Kind: KindFatal, Message: "GET https://api.example.com answered 302, a redirect to /login"}},
+		{429, map[string]string{"Retry-After": "120"}, Answer{Kind: KindRetryAfter, Message: "GET https://api.example.com answered 429", After: 2 * time.Minute}},
+		{429, map[string]string{"Retry-After": "soon"}, Answer{Kind: KindRetry, Message: "GET https://api.example.com answered 429"}},
+		{503, map[string]string{"Retry-After": "Tue, 01 Dec 2026 00:01:30 GMT", "Date": date}, Answer{Kind: KindRetryAfter, Message: "GET https://api.example.com answered 503", After: 90 * time.Second}},
+		{503, map[string]string{"Retry-After": date, "Date": date}, Answer{Kind: KindRetry, Message: "GET https://api.example.com answered 503"}},
+		{500, nil, Answer{Kind: KindRetry, Message: "GET https://api.example.com answered 500"}},
 	} {
 		response := RecordedResponse{Status: test.status, Headers: test.headers}
 		fake := &Fake{Exchanges: []Exchange{{Method: "GET", URL: "https://api.example.com/plan?key=1", Response: response}}}
@@ -52,7 +52,7 @@ func TestFailureDecidesBetweenRetryAndFatal(t *testing.T) {
 	} {
 		fake := &Fake{Exchanges: []Exchange{{Method: "GET", URL: "https://u:p@api.example.com/", Error: name}}}
 		_, err := fetch(fake, "https://u:p@api.example.com/")
-		if (AnswerOf(err) != Answer{want, "GET https://api.example.com: " + name, 0}) {
+		if (AnswerOf(err) != Answer{Kind: want, Message: "GET https://api.example.com: " + name}) {
 			t.Errorf("%s: got %#v", name, err)
 		}
 		if errors.Is(err, context.DeadlineExceeded) != (name == "timed-out") {
@@ -66,7 +66,7 @@ func TestBodyThatIsNotTheExpectedJSONIsARetry(t *testing.T) {
 	fake := &Fake{Exchanges: []Exchange{{Method: "GET", URL: "https://api.example.com/", Response: response}}}
 	_, err := fetch(fake, "https://api.example.com/")
 	want := "GET https://api.example.com didn't return the expected JSON: invalid character '<' looking for beginning of value; body: <html> busy"
-	if (AnswerOf(err) != Answer{KindRetry, want, 0}) {
+	if (AnswerOf(err) != Answer{Kind: KindRetry, Message: want}) {
 		t.Error(err)
 	}
 }
