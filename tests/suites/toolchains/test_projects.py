@@ -85,7 +85,7 @@ def test_the_flags_for_tokio_are_added_to_the_users(shell, tmp_path):
     (tmp_path / ".cargo").mkdir()
     (tmp_path / ".cargo/config.toml").write_text('build.rustflags = "--cfg mine"')
 
-    build_and_run = "jobq plugin build >/dev/null; jobq plugin run plugins/flags.wasm '{}' 2>/dev/null"
+    build_and_run = "jobq plugin build &>/dev/null; jobq plugin run plugins/flags.wasm '{}' 2>/dev/null"
     assert shell(build_and_run, tmp_path).strip().endswith("true true")
     assert shell(f"export RUSTFLAGS=-Dwarnings; {build_and_run}", tmp_path).strip().endswith("true false")
 
