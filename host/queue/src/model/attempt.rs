@@ -28,6 +28,8 @@ pub struct AttemptRecord {
     pub started_at: Timestamp,
     /// How long the attempt ran.
     pub duration: Duration,
+    /// The part of `duration` in which the guest computed rather than waited; `None` if unknown.
+    pub computed: Option<Duration>,
     /// The fuel used, or `None` if the attempt wasn't metered.
     pub fuel: Option<u64>,
     /// Peak memory in bytes; `None` if unknown.
@@ -60,6 +62,8 @@ pub struct Receipt {
     pub attempt: u32,
     /// How long ago the guest started.
     pub duration: Duration,
+    /// The part of `duration` in which the guest computed rather than waited, or `None` if no guest ran.
+    pub computed: Option<Duration>,
     /// The fuel used, or `None` if the attempt isn't metered.
     pub fuel: Option<u64>,
     /// The peak combined size of the guest's memories and tables in bytes, or `None` if no guest ran.
@@ -89,6 +93,7 @@ impl Receipt {
             scheduled_at: job.resumed.continued_at.unwrap_or(job.scheduled_at),
             attempt: job.attempt,
             duration,
+            computed: None,
             fuel: None,
             peak_memory: None,
             warm: false,

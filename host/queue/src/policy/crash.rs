@@ -91,6 +91,7 @@ impl Lost {
             scheduled_at: self.scheduled_at,
             attempt: self.attempts.saturating_add(1),
             duration: now.since(self.started_at.unwrap_or(now)),
+            computed: None,
             fuel: None,
             peak_memory: None,
             warm: false,

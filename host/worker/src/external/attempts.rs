@@ -52,6 +52,7 @@ pub(crate) async fn end(
         scheduled_at: job.resumed.continued_at.unwrap_or(job.scheduled_at),
         attempt: job.attempt,
         duration: pool.store.now().since(job.started_at),
+        computed: None,
         fuel: None,
         peak_memory: None,
         warm: false,

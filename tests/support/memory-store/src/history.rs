@@ -88,6 +88,7 @@ impl History {
 
         entry.started_at = now.before(receipt.duration);
         entry.duration = whole_millis(receipt.duration);
+        entry.computed = receipt.computed.map(whole_millis);
         entry.fuel = receipt.fuel;
         entry.peak_memory = receipt.peak_memory;
         entry.warm = receipt.warm;
@@ -122,7 +123,8 @@ impl History {
 impl Row {
     /// Records an attempt that its worker has just ended, with its last log lines.
     pub(crate) fn end_attempt(&mut self, receipt: Receipt, outcome: Outcome, error: Option<String>, now: Timestamp) {
-        let Receipt { lease, attempt, duration, fuel, peak_memory, warm, digest, lines, was_stuck, .. } = receipt;
+        let Receipt { lease, attempt, duration, computed, fuel, peak_memory, warm, digest, lines, was_stuck, .. } =
+            receipt;
         if outcome == Outcome::Stuck {
             self.stuck = Some(Stuck { lease: lease.token, since: self.stuck.map_or(now, |stuck| stuck.since) });
         } else if was_stuck {
@@ -141,6 +143,7 @@ impl Row {
             lease,
             started_at,
             duration,
+            computed: computed.map(whole_millis),
             fuel,
             peak_memory,
             warm,
@@ -161,6 +164,7 @@ impl Row {
             lease: self.job.lease,
             started_at,
             duration: now.since(started_at),
+            computed: None,
             fuel: None,
             peak_memory: None,
             warm: false,

@@ -24,6 +24,10 @@ pub struct Activity {
     pub fuel: u64,
     /// The most memory that an attempt used, in bytes.
     pub peak_memory: u64,
+    /// The most fuel that an attempt used.
+    pub peak_fuel: u64,
+    /// The duration of the longest attempt, rounded down to milliseconds.
+    pub longest_run: Duration,
     /// The longest time that an unclaimed job had been due when a daemon polled. Zero if none was due.
     pub oldest_due: Duration,
     /// The highest number of due jobs that a daemon has sampled.
@@ -51,6 +55,8 @@ impl Activity {
         self.run_time = self.run_time.saturating_add(other.run_time);
         self.fuel = self.fuel.saturating_add(other.fuel);
         self.peak_memory = self.peak_memory.max(other.peak_memory);
+        self.peak_fuel = self.peak_fuel.max(other.peak_fuel);
+        self.longest_run = self.longest_run.max(other.longest_run);
         self.oldest_due = self.oldest_due.max(other.oldest_due);
         self.depth = self.depth.max(other.depth);
     }
@@ -60,6 +66,14 @@ impl Activity {
         let micros = u64::try_from(receipt.duration.as_micros()).unwrap_or(u64::MAX);
         self.run_time = self.run_time.saturating_add(Duration::from_micros(micros));
         self.fuel = self.fuel.saturating_add(receipt.fuel.unwrap_or_default());
+    }
+
+    /// Raises the peaks to those of an attempt.
+    fn add_peaks(&mut self, receipt: &Receipt) {
+        let millis = u64::try_from(receipt.duration.as_millis()).unwrap_or(u64::MAX);
+        self.longest_run = self.longest_run.max(Duration::from_millis(millis));
+        self.peak_fuel = self.peak_fuel.max(receipt.fuel.unwrap_or_default());
+        self.peak_memory = self.peak_memory.max(receipt.peak_memory.unwrap_or_default());
     }
 
     /// Returns the number of attempts that completed.
@@ -148,7 +162,7 @@ impl Tally {
         self.count(now, job_type, |activity| {
             *activity.ended.entry(outcome).or_default() += 1;
             activity.consume(receipt);
-            activity.peak_memory = activity.peak_memory.max(receipt.peak_memory.unwrap_or_default());
+            activity.add_peaks(receipt);
             if has_run {
                 activity.runs.add(receipt.duration);
             }

@@ -8,7 +8,19 @@ use crate::{Activity, Histogram, Outcome};
 
 pub(crate) fn encode(activity: &Activity) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(128);
-    let Activity { enqueued, ended, waits, runs, run_time, fuel, peak_memory, oldest_due, depth } = activity;
+    let Activity {
+        enqueued,
+        ended,
+        waits,
+        runs,
+        run_time,
+        fuel,
+        peak_memory,
+        peak_fuel,
+        longest_run,
+        oldest_due,
+        depth,
+    } = activity;
     for number in [*enqueued, *fuel, *peak_memory, waits.sum, runs.sum] {
         put(&mut bytes, number);
     }
@@ -20,6 +32,8 @@ pub(crate) fn encode(activity: &Activity) -> Vec<u8> {
     put(&mut bytes, u64::try_from(oldest_due.as_millis()).unwrap_or(u64::MAX));
     put(&mut bytes, *depth);
     put(&mut bytes, u64::try_from(run_time.as_micros()).unwrap_or(u64::MAX));
+    put(&mut bytes, *peak_fuel);
+    put(&mut bytes, u64::try_from(longest_run.as_millis()).unwrap_or(u64::MAX));
     bytes
 }
 
@@ -43,7 +57,9 @@ pub(crate) fn decode(mut bytes: &[u8]) -> Activity {
     let oldest_due = Duration::from_millis(take(&mut bytes));
     let depth = take(&mut bytes);
     let run_time = Duration::from_micros(take(&mut bytes));
-    Activity { enqueued, ended, waits, runs, run_time, fuel, peak_memory, oldest_due, depth }
+    let peak_fuel = take(&mut bytes);
+    let longest_run = Duration::from_millis(take(&mut bytes));
+    Activity { enqueued, ended, waits, runs, run_time, fuel, peak_memory, peak_fuel, longest_run, oldest_due, depth }
 }
 
 /// An outcome is stored as its index in this array. Add new outcomes only at the end, or existing rows would be
@@ -125,14 +141,16 @@ mod tests {
     proptest! {
         #[test]
         fn counts_come_back(
-            numbers: [u64; 6],
+            numbers: [u64; 8],
             ended in proptest::collection::btree_map(proptest::sample::select(&Outcome::ALL[..]), any::<u64>(), 0..10),
             millis in proptest::collection::vec(0..u64::from(u32::MAX), 0..50),
         ) {
-            let [enqueued, fuel, peak_memory, age, depth, micros] = numbers;
+            let [enqueued, fuel, peak_memory, age, depth, micros, peak_fuel, longest] = numbers;
             let oldest_due = Duration::from_millis(age);
             let mut activity = Activity { enqueued, fuel, peak_memory, ended, oldest_due, depth, ..Activity::default() };
             activity.run_time = Duration::from_micros(micros);
+            activity.peak_fuel = peak_fuel;
+            activity.longest_run = Duration::from_millis(longest);
             for millis in millis {
                 activity.waits.add(Duration::from_millis(millis));
                 activity.runs.add(Duration::from_millis(millis / 2));

@@ -10,11 +10,11 @@ use crate::{AttemptPage, AttemptRecord, Id, JobRef, Lease, Outcome, Receipt, Tim
 const INSERT: Sql = sql!(
     r#"
     INSERT INTO "jobs__attempts" (seq, lease, attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest,
-        worker, warm)
-    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)
+        worker, warm, computed_ms)
+    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)
     ON CONFLICT (seq, lease) DO UPDATE
-    SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm) =
-        ($3, $4, $5, $6, $7, $8, $9, $10, $11, $12)"#
+    SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm, computed_ms) =
+        ($3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)"#
 );
 
 const WORKER: Sql = sql!(r#"SELECT worker FROM "jobs" WHERE seq = $1"#);
@@ -23,7 +23,8 @@ const WORKER: Sql = sql!(r#"SELECT worker FROM "jobs" WHERE seq = $1"#);
 /// to `$3` are the job, token and worker of the attempt's lease.
 const COMPLETE_CANCELLED: Sql = sql!(
     r#"
-    UPDATE "jobs__attempts" SET started_at = $4, duration_ms = $5, fuel = $6, peak_memory_bytes = $7, digest = $8, warm = $9
+    UPDATE "jobs__attempts" SET started_at = $4, duration_ms = $5, fuel = $6, peak_memory_bytes = $7, digest = $8, warm = $9,
+        computed_ms = $10
     WHERE seq = $1 AND lease = $2 AND outcome = 'cancelled' AND digest IS NULL
       AND EXISTS (SELECT 1 FROM "jobs" WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'cancelled')"#
 );
@@ -48,7 +49,7 @@ const SIZES: Sql = sql!(
 /// Lists the attempts of the job with the id `$1` whose fencing tokens are above `$2` and at most `$3`.
 const OF_JOB: Sql = sql!(
     r#"
-    SELECT attempt, outcome, error, lease, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm,
+    SELECT attempt, outcome, error, lease, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm, computed_ms,
         EXISTS (SELECT 1 FROM "jobs__logs" AS line {sqlite: INDEXED BY "jobs__denials"}
                 WHERE line.seq = ended.seq AND line.lease = ended.lease AND line.level = 'denial') AS denied
     FROM "jobs__attempts" AS ended
@@ -60,12 +61,25 @@ const OUTCOMES: Sql = sql!(r#"SELECT outcome FROM "jobs__attempts" WHERE seq = $
 
 /// Records the attempt that a worker has just ended, with its last log lines.
 pub(crate) async fn add_receipt(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome, error: Option<&str>) -> Result<()> {
-    let Receipt { lease, attempt, duration, fuel, peak_memory, warm, digest, .. } = receipt;
+    let Receipt { lease, attempt, duration, computed, fuel, peak_memory, warm, digest, .. } = receipt;
     let Lease { job, token, worker } = lease;
     let error = error.map(AnyText);
     let started_at = started_at(tx, receipt);
-    let row: Params<'_> =
-        &[job, token, attempt, &outcome, &error, &started_at, duration, fuel, peak_memory, digest, worker, warm];
+    let row: Params<'_> = &[
+        job,
+        token,
+        attempt,
+        &outcome,
+        &error,
+        &started_at,
+        duration,
+        fuel,
+        peak_memory,
+        digest,
+        worker,
+        warm,
+        computed,
+    ];
     tx.execute(INSERT, row).await?;
     finish(tx, receipt, outcome).await
 }
@@ -119,6 +133,7 @@ impl Interrupted<'_> {
                 &unknown,
                 &worker,
                 &false,
+                &unknown,
             ],
         )
         .await?;
@@ -133,10 +148,10 @@ impl Interrupted<'_> {
 /// plugin has consumed is also counted if its job has been deleted or claimed again, unless this repeats a receipt that
 /// has been recorded. Other receipts have no digest, so their repetitions couldn't be recognised.
 pub(crate) async fn add_late_receipt(tx: &dyn Tx, receipt: &Receipt) -> Result<()> {
-    let Receipt { lease, attempt, duration, fuel, peak_memory, warm, digest, lines, .. } = receipt;
+    let Receipt { lease, attempt, duration, computed, fuel, peak_memory, warm, digest, lines, .. } = receipt;
     let started_at = started_at(tx, receipt);
     let usage: Params<'_> =
-        &[&lease.job, &lease.token, &lease.worker, &started_at, duration, fuel, peak_memory, digest, warm];
+        &[&lease.job, &lease.token, &lease.worker, &started_at, duration, fuel, peak_memory, digest, warm, computed];
     let was_cancelled = tx.execute(COMPLETE_CANCELLED, usage).await? > 0;
     if was_cancelled {
         logs::append(tx, lease, *attempt, lines).await?;
@@ -186,6 +201,7 @@ fn read(row: &dyn Row) -> Result<AttemptRecord> {
         lease: row.get("lease")?,
         started_at: row.get("started_at")?,
         duration: row.get("duration_ms")?,
+        computed: row.get("computed_ms")?,
         fuel: row.get("fuel")?,
         peak_memory: row.get("peak_memory_bytes")?,
         warm: row.get("warm")?,

@@ -16,18 +16,21 @@ const COMPLETE_MANY: Sql = sql!(
         UPDATE "jobs" AS job SET status = 'completed', completed_at = $now, started_at = new.started_at,
             attempts = new.attempt, result = new.result, error = NULL, lease_until = NULL
         FROM unnest($1::bigint[], $2::bigint[], $3::text[], $4::bigint[], $5::text[], $6::timestamptz[], $7::bigint[],
-                    $8::bigint[], $9::bigint[], $10::bytea[], $11::boolean[])
-            WITH ORDINALITY AS new (seq, lease, worker, attempt, result, started_at, duration_ms, fuel, peak_memory_bytes, digest, warm, call)
+                    $8::bigint[], $9::bigint[], $10::bytea[], $11::boolean[], $12::bigint[])
+            WITH ORDINALITY AS new (seq, lease, worker, attempt, result, started_at, duration_ms, fuel, peak_memory_bytes, digest, warm,
+                computed_ms, call)
         WHERE job.seq = new.seq AND job.lease = new.lease AND job.worker = new.worker AND job.status = 'running'
         RETURNING new.seq, new.lease, new.attempt, new.started_at, new.duration_ms, new.fuel, new.peak_memory_bytes, new.digest,
-            new.worker, new.warm, call),
+            new.worker, new.warm, new.computed_ms, call),
     recorded AS (
-        INSERT INTO "jobs__attempts" (seq, lease, attempt, outcome, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm)
-        SELECT seq, lease, attempt, 'completed', started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm FROM ended
+        INSERT INTO "jobs__attempts" (seq, lease, attempt, outcome, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm,
+            computed_ms)
+        SELECT seq, lease, attempt, 'completed', started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm, computed_ms
+        FROM ended
         ON CONFLICT (seq, lease) DO UPDATE
-        SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm) =
+        SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm, computed_ms) =
             (excluded.attempt, excluded.outcome, NULL, excluded.started_at, excluded.duration_ms, excluded.fuel,
-             excluded.peak_memory_bytes, excluded.digest, excluded.worker, excluded.warm))
+             excluded.peak_memory_bytes, excluded.digest, excluded.worker, excluded.warm, excluded.computed_ms))
     SELECT call FROM ended"#
 );
 
@@ -51,6 +54,7 @@ pub(crate) async fn many(tx: &dyn Tx, calls: &[(Receipt, String)]) -> Result<Vec
         &column(&receipts, |receipt| receipt.peak_memory),
         &column(&receipts, |receipt| receipt.digest),
         &column(&receipts, |receipt| receipt.warm),
+        &column(&receipts, |receipt| receipt.computed),
     ];
 
     // A job can be in the batch twice, with a stale lease and a valid one. The statement therefore identifies what it

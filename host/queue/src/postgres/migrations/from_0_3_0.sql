@@ -50,3 +50,5 @@ BEGIN
     EXECUTE format('GRANT %s ON "jobs__stuck" TO %s', granted.privilege_type, granted.role);
   END LOOP;
 END $$;
+
+ALTER TABLE "jobs__attempts" ADD COLUMN computed_ms bigint;

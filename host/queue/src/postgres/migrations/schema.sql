@@ -170,6 +170,7 @@ CREATE TABLE "jobs__attempts" (
   digest            bytea,                            -- SHA-256 of the .wasm that ran
   worker            text,
   warm              boolean NOT NULL DEFAULT false,   -- whether an earlier attempt had used the instance
+  computed_ms       bigint,                           -- the part of duration_ms not spent waiting; NULL: not known
   PRIMARY KEY (seq, lease)
 );
 

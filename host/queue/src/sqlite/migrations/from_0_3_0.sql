@@ -18,3 +18,5 @@ CREATE TRIGGER "jobs__note_owner" AFTER INSERT ON "jobs__changed_parents" BEGIN
   UPDATE "jobs__changed_parents" SET owner = (SELECT substr(type, 1, instr(type, '.') - 1) FROM "jobs" WHERE seq = new.parent)
   WHERE parent = new.parent AND (SELECT instr(type, '.') FROM "jobs" WHERE seq = new.parent);
 END;
+
+ALTER TABLE "jobs__attempts" ADD COLUMN computed_ms INTEGER;

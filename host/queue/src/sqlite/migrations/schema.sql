@@ -165,6 +165,7 @@ CREATE TABLE "jobs__attempts" (
   digest            BLOB,                             -- SHA-256 of the .wasm that ran
   worker            TEXT,
   warm              INTEGER NOT NULL DEFAULT 0,       -- whether an earlier attempt had used the instance
+  computed_ms       INTEGER,                          -- the part of duration_ms not spent waiting; NULL: not known
   PRIMARY KEY (seq, lease)
 ) STRICT, WITHOUT ROWID;
 

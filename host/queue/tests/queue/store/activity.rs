@@ -63,6 +63,7 @@ async fn attempts_count_by_outcome_with_their_wait_and_run_time() {
     assert_eq!(activity.ended, outcomes.into());
     assert_eq!((activity.completed(), activity.failed()), (1, 1));
     assert_eq!((activity.fuel, activity.peak_memory), (3_000, 65_536));
+    assert_eq!(activity.peak_fuel, 1_000);
     assert_eq!((activity.waits.count(), activity.runs.count()), (2, 2), "a snoozed attempt has not run to its end");
     assert!(is_about(activity.waits.percentile(50), MINUTE), "{activity:?}");
     assert!(is_about(activity.runs.percentile(95), Duration::from_secs(40)), "{activity:?}");

@@ -68,6 +68,7 @@ async fn the_attempt_of_a_cancelled_job_gets_what_its_guest_still_does() {
     let entry = queue.store.attempts(&claimed.id).await.unwrap().remove(0);
     assert_eq!((entry.outcome, entry.duration, entry.fuel), (Outcome::Cancelled, HOUR, receipt(&claimed).fuel));
     assert!(entry.warm);
+    assert_eq!(entry.computed, receipt(&claimed).computed);
     assert_eq!((entry.peak_memory, entry.digest), (receipt(&claimed).peak_memory, receipt(&claimed).digest));
     let lines = queue.store.logs(&claimed.id, LogCursor::default()).await.unwrap().lines;
     assert_eq!(lines.iter().map(|line| line.message.as_str()).collect::<Vec<_>>(), ["so long", "goodbye"]);

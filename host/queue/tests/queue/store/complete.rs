@@ -23,6 +23,7 @@ async fn a_completed_job_has_a_result_and_an_attempt() {
     let entry = queue.store.attempts(&claimed.id).await.unwrap().remove(0);
     assert_eq!((entry.attempt, entry.outcome, entry.lease), (1, Outcome::Completed, claimed.lease.token));
     assert!(entry.warm);
+    assert_eq!(entry.computed, Some(Duration::from_millis(3)));
     assert_eq!(
         (entry.duration, entry.fuel, entry.peak_memory),
         (Duration::from_millis(250), Some(1_000), Some(65_536))

@@ -326,6 +326,7 @@ pub(crate) fn receipt(claimed: &Claimed) -> Receipt {
         attempt: claimed.attempt,
         duration: Duration::ZERO,
         fuel: Some(1_000),
+        computed: Some(Duration::from_millis(3)),
         peak_memory: Some(65_536),
         warm: true,
         digest: Some(Digest([7; 32])),
