@@ -7,6 +7,8 @@ use std::time::{Duration, Instant, SystemTime};
 use parking_lot::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 
+use crate::attempt::profile::Profiler;
+
 /// A guest counts as CPU-bound once this many epoch ticks have found it computing rather than waiting. There is a tick
 /// every 5 ms.
 const CPU_BOUND_TICKS: u32 = 2;
@@ -51,6 +53,7 @@ pub struct AttemptHandle {
     /// The number of epoch ticks at which the guest was computing rather than waiting.
     ticks: AtomicU32,
     pauses: Mutex<Pauses>,
+    profiler: Option<Box<Profiler>>,
 }
 
 /// The time that doesn't count against the attempt's timeout.
@@ -97,6 +100,16 @@ struct PendingOutput {
 }
 
 impl AttemptHandle {
+    /// Creates a handle whose attempts are recorded by `profiler`.
+    pub fn with_profiler(profiler: Profiler) -> Self {
+        Self { profiler: Some(Box::new(profiler)), ..Self::default() }
+    }
+
+    /// Returns the profiler that was given to [`with_profiler`](Self::with_profiler).
+    pub fn profiler(&self) -> Option<&Profiler> {
+        self.profiler.as_deref()
+    }
+
     /// Waits until no other task is storing output. Hold the guard from taking output until it is stored or put back.
     pub async fn lock_storing(&self) -> tokio::sync::MutexGuard<'_, ()> {
         self.storing.lock().await

@@ -3,9 +3,8 @@
 //! Each attempt has [`Limits`] on time, fuel, memory and output, and access to nothing but its [`Grants`]. It gets a
 //! fresh instance, unless it asks for [`Reuse`]. This crate is independent of the queue.
 //!
-//! Start with [`Sandbox`]. To run a `.wasm` file, convert it with [`componentize`] and [`instrument`], compile it for
-//! [`Sandbox::engine`], and pass it to [`Sandbox::link`] to get a [`Plugin`]. [`Sandbox::run`] then takes a [`Call`]
-//! and returns an [`AttemptReport`]. Use an [`AttemptHandle`] to observe or stop a running guest.
+//! Start with [`Sandbox`]. [`Sandbox::load`] turns a `.wasm` file into a [`Plugin`]. [`Sandbox::run`] then takes a
+//! [`Call`] and returns an [`AttemptReport`]. Use an [`AttemptHandle`] to observe or stop a running guest.
 //!
 //! [`plugins`] loads a whole directory, with caching and hot reloading. It also loads scripts, such as `hello.ts`.
 
@@ -25,10 +24,12 @@ mod reuse;
 mod script;
 mod services;
 pub mod sys;
+mod typed;
 mod waiters;
 
 pub use self::attempt::call::{Call, Kind, Reuse};
 pub use self::attempt::outcome::{AttemptReport, GuestOutcome};
+pub use self::attempt::profile::Profiler;
 pub use self::attempt_handle::{AttemptHandle, ClockPause, Line, Source};
 pub use self::command::Command;
 pub use self::command::path::StdoutError;
@@ -69,3 +70,5 @@ pub use self::services::steps::{
     WaitMode, Waited,
 };
 pub use self::services::waits::{AwaitedJob, FinalStatus, FirstWait, OtherWaits, WaitOutcome};
+pub use self::typed::describe::Function;
+pub use self::typed::exports::{Choices, ExportError, Uncallable};

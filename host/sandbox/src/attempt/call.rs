@@ -15,6 +15,8 @@ pub enum Kind {
     Http,
     /// As a command-line program, configured by its [`Command`].
     Program,
+    /// Through a typed export: the payload holds its arguments, and the result is its return value.
+    Function,
 }
 
 /// One attempt of one job, as the guest sees it.

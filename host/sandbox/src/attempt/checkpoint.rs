@@ -22,6 +22,9 @@ use super::state::Host;
 /// per call constant. The memory is also measured at every epoch tick.
 const CALLS_PER_MEASUREMENT: usize = 32;
 
+/// What a profile calls the time that an async guest spends in its event loop.
+const ALL_TASKS_WAITING: &str = "all tasks waiting";
+
 pub(super) fn install(store: &mut Store<Host>) {
     store.epoch_deadline_callback(|mut store| {
         // A plain `Yield` is rescheduled immediately, which starves tokio's timers and sockets. `YieldCustom` is
@@ -97,7 +100,29 @@ fn before_guest_call(host: &mut Host) -> wasmtime::Result<()> {
     Ok(())
 }
 
+/// Sets how much wasmtime may copy next out of a guest with a typed export.
+fn limit_copying(store: &mut StoreContextMut<'_, Host>, event: CallHook) {
+    let host = store.data();
+    let Some(overhead) = host.copy_limit.result_overhead else { return };
+    let room = host.memory.room();
+    let limit =
+        if matches!(event, CallHook::ReturningFromWasm) { room / overhead } else { host.copy_limit.for_call(room) };
+    store.set_hostcall_fuel(limit);
+}
+
+/// Ends the current host call, if there is one, and tells the profiler where the guest has been since the last event.
+fn observe(store: &mut StoreContextMut<'_, Host>, event: CallHook) {
+    let ended = store.data_mut().attempt.host_call.take();
+    let host = store.data();
+    let Some(profiler) = host.attempt.output.handle().profiler() else { return };
+    let was_idle = matches!(event, CallHook::CallingWasm) && host.turns.is_some() && host.stacks.is_empty();
+    let wait = if was_idle { Some(ALL_TASKS_WAITING) } else { ended.map(|call| call.0) };
+    profiler.observe(&*store, wait);
+}
+
 fn on_call_event(store: &mut StoreContextMut<'_, Host>, event: CallHook) -> wasmtime::Result<Next> {
+    observe(store, event);
+    limit_copying(store, event);
     let host = store.data_mut();
     match event {
         CallHook::CallingHost => return before_call(store),

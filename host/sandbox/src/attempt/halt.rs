@@ -1,5 +1,6 @@
 //! Why the host has decided to end a running guest.
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use thiserror::Error;
@@ -8,6 +9,7 @@ use tokio::task::unconstrained;
 use crate::attempt_handle::AttemptHandle;
 use crate::limits::memory::HostMemoryExceeded;
 use crate::limits::stacks::TooManyStacks;
+use crate::output::Output;
 
 /// An error that ends an attempt from outside the guest: its time ran out, or its `AttemptHandle` was told to stop it.
 #[derive(Clone, Copy, Debug, Error)]
@@ -16,6 +18,28 @@ pub(crate) enum Interrupt {
     Deadline,
     #[error("the attempt was stopped")]
     Stopped,
+}
+
+/// The name of a host call that can wait, such as `wasi:io/poll#poll`, or of its interface. It is the context of an
+/// [`Interrupt`] that has ended that call.
+#[derive(Clone, Copy, Debug, Error)]
+#[error("{0}")]
+pub(crate) struct HostCall(pub(crate) &'static str);
+
+/// A host call that ends at the attempt's time limit by trapping, so that the timeout has a backtrace.
+///
+/// Any other call is ended by dropping the attempt's future, and wasmtime then discards the guest's stack.
+pub(crate) struct BlockingCall {
+    pub(super) name: HostCall,
+    pub(super) output: Arc<Output>,
+    pub(super) deadline: Instant,
+}
+
+impl BlockingCall {
+    pub(crate) async fn run<T>(self, work: impl Future<Output = T>) -> wasmtime::Result<T> {
+        let ended = until(self.deadline, self.output.handle(), work).await;
+        ended.map_err(|interrupt| wasmtime::Error::from(interrupt).context(self.name))
+    }
 }
 
 /// Why a running guest must end, as found by a checkpoint: the check of its limits at every epoch tick and before every

@@ -6,6 +6,7 @@ pub(crate) mod debug_info;
 mod halt;
 pub(crate) mod outcome;
 mod prepare;
+pub(crate) mod profile;
 pub(crate) mod request;
 pub(crate) mod run;
 pub(crate) mod state;

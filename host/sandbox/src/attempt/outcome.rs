@@ -1,22 +1,24 @@
 //! The outcomes of an attempt, and the only place that converts wasmtime's results and traps into them.
 
+use std::ops::Range;
 use std::str::Utf8Error;
 use std::time::Duration;
 
 use bytesize::ByteSize;
-use wasmtime::component::ResourceTableError;
+use wasmtime::component::{ResourceTableError, Val};
 use wasmtime::{GcHeapOutOfMemory, ThrownException, Trap, WasmBacktrace};
 use wasmtime_wasi::I32Exit;
 
 use super::call::Kind;
-use super::halt::Interrupt;
+use super::halt::{HostCall, Interrupt};
 use super::request::{NoResponse, Response};
+use super::state::CopyLimit;
 use super::trace;
 use crate::bindings::jobq::handler::types::{DelayedRetry, JobError};
 use crate::command::Command;
 use crate::imports::files::gate::NoTmp;
 use crate::imports::files::system::NoSystemFile;
-use crate::limits::memory::{HostMemoryExceeded, Memory};
+use crate::limits::memory::{HostMemoryExceeded, Memory, ValuesExceedMemory};
 use crate::limits::write::WriteRefused;
 use crate::limits::{COMPONENT_HANDLES_FACTOR, Limits, host_shortage};
 use crate::output::denials::place_of;
@@ -25,10 +27,18 @@ use crate::output::{Output, Stdout};
 use crate::services::continuation::Continuation;
 use crate::services::steps::Refusal;
 
-// wasmtime 48 has no public error types for these two limits, so their messages are matched instead. No upstream report
-// is known. Match on the types once they are exported.
+// wasmtime 48 has no public error types for these, so their messages are matched instead. No upstream report is known.
+// Match on the types once they are exported.
 const TOO_MANY_HANDLES: &str = "store handle limit exceeded";
 const TOO_MUCH_DATA: &str = "too much data is being copied";
+const FAULT_ADDRESS: &str = "memory fault at wasm address 0x";
+
+/// The addresses within 256 MiB of 2³². Linkers let the stack grow down towards address 0, so its pointer wraps around
+/// to these when it overflows.
+const WRAPPED_STACK: Range<u64> = 0xf000_0000..0x1_1000_0000;
+
+const STACK_REMEDY: &str =
+    "recurse less, move large variables to the heap, or link with a larger stack (`-z stack-size=BYTES`)";
 
 const USE_STDOUT: &str = "set `stdout` in jobq.toml to write the output to a file";
 
@@ -46,6 +56,9 @@ pub struct AttemptReport {
     pub outcome: GuestOutcome,
     /// The wall-clock time since the guest started.
     pub duration: Duration,
+    /// The part of `duration` in which the guest, or a host call on its behalf, occupied a thread. For the rest, it
+    /// waited: for I/O, a timer, or its turn among other guests. `None` if no guest ran.
+    pub computed: Option<Duration>,
     /// The fuel used. `None` if fuel isn't metered. If the guest was interrupted or trapped while it was computing,
     /// this may be up to ten million too low.
     pub fuel: Option<u64>,
@@ -53,6 +66,13 @@ pub struct AttemptReport {
     pub peak_memory: u64,
     /// Whether the attempt ran in an instance that an earlier attempt had used.
     pub warm: bool,
+}
+
+impl AttemptReport {
+    /// Creates the report on an attempt of which only the duration is known.
+    pub const fn unmeasured(outcome: GuestOutcome, duration: Duration) -> Self {
+        Self { outcome, duration, computed: None, fuel: None, peak_memory: 0, warm: false }
+    }
 }
 
 /// How an attempt ended. None of these is a bug in the host: each is caused by a guest, its caller or a busy machine.
@@ -130,7 +150,7 @@ pub(crate) enum GuestReturn {
     Http(Result<Response, NoResponse>),
     /// The exit status of a program.
     Exit(i32),
-    /// The host has ended the attempt at a step or a wait.
+    /// The host has ended the attempt at a step or a wait, or has refused a typed export's payload or result.
     Refused(Refusal),
 }
 
@@ -176,14 +196,14 @@ impl Interrupt {
 /// An attempt that has ended: everything that decides its outcome.
 pub(crate) struct EndedAttempt<'a> {
     pub(crate) kind: Kind,
+    pub(crate) is_script: bool,
     pub(crate) job_type: &'a str,
     pub(crate) is_deployed: bool,
     pub(crate) command: &'a Command,
     pub(crate) limits: &'a Limits,
     /// The limit on open handles that applied: `max_handles`, or less if the process has too few file descriptors.
     pub(crate) handles: usize,
-    /// The maximum number of bytes that one call could copy into the host.
-    pub(crate) max_copy: usize,
+    pub(crate) copy_limit: CopyLimit,
     pub(crate) memory: &'a Memory,
     pub(crate) output: &'a Output,
     /// The guest's stack when the attempt ended, with one line per frame.
@@ -330,10 +350,10 @@ impl EndedAttempt<'_> {
         if let Some(&I32Exit(status)) = error.downcast_ref() {
             return match self.kind {
                 Kind::Program => self.program_exited(status),
-                Kind::Handler | Kind::Http => self.handler_exited(status),
+                Kind::Handler | Kind::Http | Kind::Function => self.handler_exited(status),
             };
         }
-        if let Some(outcome) = self.host_limit(error) {
+        if let Some(outcome) = self.values_too_large(error).or_else(|| self.host_limit(error)) {
             return outcome;
         }
         if host_shortage::stopped_guest(error) {
@@ -375,6 +395,31 @@ impl EndedAttempt<'_> {
         ))
     }
 
+    /// Returns the outcome if the arguments or the result of a typed export don't fit into its memory limit.
+    fn values_too_large(&self, error: &wasmtime::Error) -> Option<GuestOutcome> {
+        let CopyLimit { result_overhead, call_overhead, .. } = self.copy_limit;
+        let is_too_much = result_overhead.is_some() && error.root_cause().to_string().contains(TOO_MUCH_DATA);
+        let values = match error.downcast_ref::<ValuesExceedMemory>() {
+            Some(values) => *values,
+            None if is_too_much && (call_overhead.is_some() || !error.is::<WasmBacktrace>()) => {
+                ValuesExceedMemory::Result
+            }
+            None => return None,
+        };
+        let copies = match values {
+            ValuesExceedMemory::Arguments => 2,
+            ValuesExceedMemory::Result => result_overhead.unwrap_or(1),
+        };
+        let or_call = if error.is::<WasmBacktrace>() { ", or what it passed to a host call," } else { "" };
+        let limit = ByteSize::b(self.limits.memory as u64);
+        Some(GuestOutcome::OutOfMemory(format!(
+            "{values}{or_call} would exceed its memory limit of {limit} in the host; raise `memory`, or \
+             pass large data in a file. Each item of a list, even a byte, counts as at least {} bytes here{}",
+            size_of::<Val>() * copies,
+            self.frames
+        )))
+    }
+
     /// Returns the outcome if `error` concerns something that the host provides to the guest: memory, file writes,
     /// `/tmp`, handles, or the data copied in one call.
     fn host_limit(&self, error: &wasmtime::Error) -> Option<GuestOutcome> {
@@ -412,7 +457,7 @@ impl EndedAttempt<'_> {
             Some(GuestOutcome::Trapped(format!(
                 "it passed more than {} to the host in one call; split the data, or raise `memory` and \
                  `max_response`{frames}",
-                ByteSize::b(self.max_copy as u64)
+                ByteSize::b(self.copy_limit.usual as u64)
             )))
         } else {
             None
@@ -427,8 +472,15 @@ impl EndedAttempt<'_> {
     fn timed_out(&self, error: &wasmtime::Error) -> GuestOutcome {
         let limit = jobq_duration::format(self.limits.timeout);
         let mut message = format!("it reached its time limit of {limit} (`timeout`)");
-        if !error.is::<WasmBacktrace>() {
+        let host_call = error.downcast_ref::<HostCall>();
+        if host_call.is_some() || !error.is::<WasmBacktrace>() {
             message.push_str(" while waiting in a host call");
+        }
+        // The calls of a script's engine would mean nothing to the script's author.
+        if let Some(name) = host_call
+            && !self.is_script
+        {
+            message.push_str(&format!(" to `{name}`"));
         }
         if !self.frames.is_empty() {
             message.push(':');
@@ -506,6 +558,18 @@ fn explained(error: &wasmtime::Error) -> String {
         return format!("it tried to wait for an asynchronous function, but its export is synchronous; {ASYNC_REMEDY}");
     }
     let cause = error.root_cause().to_string();
+    if error.downcast_ref() == Some(&Trap::MemoryOutOfBounds) {
+        return match fault_address(error) {
+            Some(address) if WRAPPED_STACK.contains(&address) => format!(
+                "{cause} at {address:#x}, just below address 0, which is where the stack in linear memory overflows; \
+                 {STACK_REMEDY}"
+            ),
+            Some(address) => format!("{cause} at {address:#x}"),
+            None => format!(
+                "{cause}, from a bad pointer or an overflow of the stack in linear memory; if it is the stack, {STACK_REMEDY}"
+            ),
+        };
+    }
     // Interpreters resume from a snapshot taken when the component was built, but handles that were open during the
     // build no longer exist.
     if cause.contains("unknown handle index") {
@@ -516,6 +580,15 @@ fn explained(error: &wasmtime::Error) -> String {
     } else {
         cause
     }
+}
+
+/// Returns the address of an access that was out of bounds. It is unknown if compiled code has checked the bounds
+/// itself, as for `memory.fill`.
+fn fault_address(error: &wasmtime::Error) -> Option<u64> {
+    error.chain().find_map(|cause| {
+        let text = cause.to_string();
+        u64::from_str_radix(text.strip_prefix(FAULT_ADDRESS)?.split(' ').next()?, 16).ok()
+    })
 }
 
 fn not_utf8(what: &str, error: Utf8Error) -> GuestOutcome {

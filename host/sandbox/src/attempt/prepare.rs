@@ -91,6 +91,7 @@ impl Sandbox {
             retirement: None,
             ticks: self.ticker.subscribe(),
             halt: None,
+            host_call: None,
         }
     }
 
@@ -191,6 +192,7 @@ fn new_store(plugin: &Plugin, host: Host) -> Store<Host> {
     if plugin.language().is_some() {
         store.data_mut().memory.trap_on_refusal();
     }
+    store.data_mut().copy_limit.usual = max_copy;
     store.set_hostcall_fuel(max_copy);
     store.set_max_component_handles(max_handles);
     checkpoint::install(&mut store);

@@ -1,6 +1,7 @@
 //! Runs one attempt: waits for a slot, finds or creates an instance, calls the guest, and reports the outcome.
 
-use std::pin::pin;
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -25,8 +26,8 @@ use crate::reuse::instance::{Instance, Key, Usage};
 use crate::services::Services;
 use crate::services::step_gate::StepGate;
 
-/// How long past its deadline a guest may wait in a host call before it is stopped. A guest that is computing is
-/// stopped by an epoch tick instead, which gives a backtrace, and this delay lets that tick come first.
+/// How long past its deadline an attempt's future is dropped. An epoch tick or a blocking call stops most guests with a
+/// backtrace, and this delay lets those come first.
 const GRACE: Duration = Duration::from_millis(50);
 
 /// The minimum time allowed for renaming the `stdout` file, even past the deadline. A rename can't be undone, so it
@@ -128,14 +129,16 @@ impl Sandbox {
         let command = Arc::clone(&call.command);
         start_metering(plugin, store);
 
-        let result = {
+        let mut computed = Duration::ZERO;
+        let ended = {
             let run = pin!(plugin.enter(store, call, grants));
-            match until(deadline + GRACE, output.handle(), run).await {
-                Ok(result) => result,
-                Err(interrupt) => Err(interrupt.into()),
-            }
+            until(deadline + GRACE, output.handle(), timed(run, &mut computed)).await
         };
         let attempt = &mut store.data_mut().attempt;
+        let result = ended.unwrap_or_else(|interrupt| match attempt.host_call {
+            Some(host_call) => Err(wasmtime::Error::from(interrupt).context(host_call)),
+            None => Err(interrupt.into()),
+        });
         let mut result = match attempt.halt {
             Some(halt) => Err(halt.overrule(result)),
             None => result.or_else(GuestReturn::from_import),
@@ -165,6 +168,7 @@ impl Sandbox {
         };
         let handles = self.max_handles(&attempt.limits);
         let mut report = report(plugin, &command, duration, store, handles, result, &frames);
+        report.computed = Some(computed);
 
         if matches!(report.outcome, GuestOutcome::Completed(_))
             && let Err(outcome) = Box::pin(check_replay(&mut store.data_mut().attempt.steps, output.handle())).await
@@ -183,6 +187,16 @@ impl Sandbox {
         }
         report
     }
+}
+
+/// Runs `work`, and adds to `computed` the time in which it occupies a thread.
+fn timed<F: Future>(mut work: Pin<&mut F>, computed: &mut Duration) -> impl Future<Output = F::Output> {
+    poll_fn(move |context| {
+        let start = Instant::now();
+        let poll = work.as_mut().poll(context);
+        *computed += start.elapsed();
+        poll
+    })
 }
 
 /// Drops an instance, and waits for its `/tmp` to be removed.
@@ -249,18 +263,17 @@ fn report(
     let Attempt { limits, output, follow_ups, denials, http, .. } = &host.attempt;
     let fuel = fuel_used(store, limits);
 
-    let kind = plugin.kind();
     let job_type = follow_ups.job_type();
     let is_deployed = denials.is_deployed;
-    let max_copy = store.hostcall_fuel();
     let outcome = EndedAttempt {
-        kind,
+        kind: plugin.kind(),
+        is_script: plugin.language().is_some(),
         job_type,
         is_deployed,
         command,
         limits,
         handles,
-        max_copy,
+        copy_limit: host.copy_limit,
         memory: &host.memory,
         output,
         frames,
@@ -268,16 +281,16 @@ fn report(
     .outcome(result);
 
     output.finish();
-    let failed = !matches!(
-        outcome,
-        GuestOutcome::Completed(_) | GuestOutcome::Snoozed(_) | GuestOutcome::Continued(_) | GuestOutcome::Stopped
-    );
+    let error = match &outcome {
+        GuestOutcome::Failed { message, .. } | GuestOutcome::Fatal(message) | GuestOutcome::Trapped(message) => message,
+        _ => "",
+    };
     if matches!(outcome, GuestOutcome::TimedOut(_)) {
         http.log_open_requests();
         host.sockets.log_open_connections();
     }
-    denials.log(job_type, failed, output);
-    AttemptReport { outcome, duration, fuel, peak_memory: host.memory.peak(), warm: false }
+    denials.log(job_type, error, output);
+    AttemptReport { fuel, peak_memory: host.memory.peak(), ..AttemptReport::unmeasured(outcome, duration) }
 }
 
 fn fuel_used(store: &Store<Host>, limits: &Limits) -> Option<u64> {
@@ -286,6 +299,6 @@ fn fuel_used(store: &Store<Host>, limits: &Limits) -> Option<u64> {
 
 impl AttemptReport {
     fn not_started(outcome: GuestOutcome) -> Self {
-        Self { outcome, duration: Duration::ZERO, fuel: None, peak_memory: 0, warm: false }
+        Self::unmeasured(outcome, Duration::ZERO)
     }
 }

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::time::{Instant, SystemTime};
 
 use wasmtime::Trap;
-use wasmtime::component::ResourceTableError;
+use wasmtime::component::{Func, ResourceTableError};
 use wasmtime_wasi::filesystem::WasiFilesystemCtxView;
 use wasmtime_wasi::p1::WasiP1Ctx;
 use wasmtime_wasi::sockets::WasiSocketsCtxView;
 use wasmtime_wasi::{WasiCtxBuilder, WasiCtxView, WasiView};
 use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
 
-use super::halt::Halt;
+use super::halt::{BlockingCall, Halt, HostCall};
 use super::trace::Sample;
 use super::turns::Turns;
 use crate::bindings::exports::jobq::handler::handler;
@@ -67,10 +67,34 @@ pub(crate) struct Host {
     pub(crate) script_source: Source,
     /// The `handle` function, once a handler has been instantiated.
     pub(crate) handler: Option<handler::Guest>,
+    /// The typed export, once its instance has served an attempt.
+    pub(crate) function: Option<Func>,
+    pub(crate) copy_limit: CopyLimit,
     /// The number of host calls since memory was last measured.
     pub(super) unmeasured_calls: usize,
     /// The number of handles that the last measurement of memory found.
     pub(super) measured_handles: usize,
+}
+
+/// How many bytes wasmtime may copy out of the guest at once.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct CopyLimit {
+    /// The limit for a host call, and for a handler's result.
+    pub(crate) usual: usize,
+    /// Set for a typed export, whose result must fit into its free memory instead: how many bytes of that memory each
+    /// copied byte can take.
+    pub(crate) result_overhead: Option<usize>,
+    /// Set if any host call may be the one that passes that result: the same figure for the values of other calls.
+    pub(crate) call_overhead: Option<usize>,
+}
+
+impl CopyLimit {
+    /// Returns the limit for a host call, if the guest has `room` bytes of free memory.
+    pub(super) fn for_call(self, room: usize) -> usize {
+        let Some((of_result, of_call)) = self.result_overhead.zip(self.call_overhead) else { return self.usual };
+        // A call gets more than the usual limit only if it would fit whatever it passes.
+        self.usual.max(room / of_call).min(room / of_result)
+    }
 }
 
 /// The host's side of one attempt. An instance that is reused gets a new one.
@@ -100,6 +124,8 @@ pub(crate) struct Attempt {
     /// Why the guest must end, once a check of its limits in `checkpoint.rs` has failed. Every later check fails for
     /// the same reason.
     pub(super) halt: Option<Halt>,
+    /// The host call that is in progress, if it is one that can wait.
+    pub(super) host_call: Option<HostCall>,
 }
 
 /// The wall-clock times that a guest can read through the `context` interface.
@@ -138,6 +164,8 @@ impl Host {
             turns: None,
             script_source: Source::default(),
             handler: None,
+            function: None,
+            copy_limit: CopyLimit::default(),
             unmeasured_calls: 0,
             measured_handles: 0,
         }
@@ -154,6 +182,18 @@ impl Host {
         self.files.start_attempt();
         self.memory.start_attempt();
         self.attempt = Attempt { is_warm: true, ..attempt };
+    }
+
+    /// Records that the guest is in a host call that can wait, for its profile and for the error of a timeout.
+    pub(crate) fn in_call(&mut self, name: &'static str) -> &mut Self {
+        self.attempt.host_call = Some(HostCall(name));
+        self
+    }
+
+    /// Like [`in_call`](Self::in_call), for a call whose waiting is passed to [`BlockingCall::run`].
+    pub(crate) fn begin_call(&mut self, name: &'static str) -> BlockingCall {
+        let Attempt { output, deadline, .. } = &self.in_call(name).attempt;
+        BlockingCall { name: HostCall(name), output: Arc::clone(output), deadline: *deadline }
     }
 
     /// Returns what decides whether the attempt may begin another step.
@@ -239,5 +279,17 @@ impl WasiView for Host {
 impl WasiHttpView for Host {
     fn http(&mut self) -> WasiHttpCtxView<'_> {
         WasiHttpCtxView { ctx: &mut self.http_ctx, table: self.wasi.ctx().table, hooks: &mut self.attempt.http }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::CopyLimit;
+
+    #[test]
+    fn an_async_function_gets_more_than_the_usual_limit_only_if_any_values_would_fit() {
+        let limit = CopyLimit { usual: 32, result_overhead: Some(2), call_overhead: Some(8) };
+        assert_eq!([16, 128, 800].map(|room| limit.for_call(room)), [8, 32, 100]);
+        assert_eq!(CopyLimit { call_overhead: None, ..limit }.for_call(16), 32);
     }
 }

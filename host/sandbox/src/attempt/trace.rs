@@ -1,6 +1,5 @@
 //! The stack of a guest at the moment it trapped or was stopped, as text for its author.
 
-use std::io::{Cursor, Write as _};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -8,19 +7,16 @@ use tokio::sync::oneshot;
 use wasmtime::{Error, FrameInfo, Trap, WasmBacktrace};
 
 use super::debug_info::{Address, DebugInfo};
-use super::halt::Interrupt;
+use super::halt::{HostCall, Interrupt};
 use crate::attempt_handle::AttemptHandle;
+use crate::engine::code_settings::BACKTRACE_FRAMES;
+use crate::load::names::{on_one_line, readable};
+use crate::load::offsets;
 use crate::script::language::Language;
 
 /// The time limit for looking up the source lines of a backtrace. The attempt still occupies its slot during the
 /// lookup.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// The maximum length of a frame's name, in bytes. Generic Rust and C++ names can be very long.
-const MAX_NAME: usize = 200;
-
-/// Mangled names with more bytes than this aren't demangled.
-const MAX_MANGLED: usize = 4 << 10;
 
 /// The maximum number of frames shown. A run of equal frames counts as one.
 const MAX_FRAMES: usize = 40;
@@ -41,12 +37,27 @@ pub(crate) async fn frames(error: &Error, debug_info: Option<&Arc<DebugInfo>>, h
     };
 
     let locations = locations.into_iter().chain(std::iter::repeat(None));
-    let names = backtrace.frames().iter().map(name);
-    let frames: Vec<Frame> = names.zip(locations).map(|(name, location)| Frame { name, location }).collect();
+    let frames: Vec<Frame> = backtrace.frames().iter().zip(locations).map(Frame::new).collect();
 
-    let machinery = frames.iter().take_while(|frame| frame.is_machinery()).count();
+    let machinery = if error.is::<HostCall>() {
+        usize::from(is_shim(&frames))
+    } else {
+        frames.iter().take_while(|frame| frame.is_machinery()).count()
+    };
     let shown = if machinery < frames.len() { &frames[machinery..] } else { &frames[..] };
-    lines(shown)
+    let cut = if frames.len() == BACKTRACE_FRAMES {
+        format!("\n  (only the innermost {BACKTRACE_FRAMES} frames are recorded)")
+    } else {
+        String::new()
+    };
+    lines(shown) + &cut
+}
+
+/// Returns whether the innermost of `frames` has no name although its caller has. Linkers put such a function in front
+/// of an import.
+fn is_shim(frames: &[Frame]) -> bool {
+    let is_unnamed = |frame: &Frame| frame.name.starts_with(offsets::UNNAMED);
+    matches!(frames, [innermost, caller, ..] if is_unnamed(innermost) && !is_unnamed(caller))
 }
 
 /// The stack of a script, as its engine has reported it.
@@ -61,7 +72,7 @@ pub(crate) struct Sample {
 /// trap. An engine doesn't sample native code, so the text includes the sample's age.
 pub(crate) fn script_frames(error: &Error, language: &Language, sample: Option<&Sample>) -> String {
     let is_exhausted = error.is::<Interrupt>() || error.downcast_ref() == Some(&Trap::OutOfFuel);
-    let was_computing = error.is::<WasmBacktrace>();
+    let was_computing = error.is::<WasmBacktrace>() && !error.is::<HostCall>();
     if !is_exhausted || !(was_computing || language.samples_waits) {
         return String::new();
     }
@@ -135,14 +146,13 @@ fn addresses(backtrace: &WasmBacktrace) -> Vec<Address> {
     backtrace.frames().iter().map(address).collect()
 }
 
-fn name(frame: &FrameInfo) -> String {
-    match frame.func_name() {
-        Some(name) => readable(name),
-        None => format!("<wasm function {}>", frame.func_index()),
-    }
+/// Returns where a frame of a stripped module is in the plugin's file.
+fn offset(frame: &FrameInfo) -> Option<String> {
+    let offset = offsets::in_file(frame.func_name()?, frame.func_offset()?)?;
+    Some(format!("offset {offset:#x}"))
 }
 
-/// A function, and its location in the source.
+/// A function, and its location in the source or in the file.
 #[derive(Debug, PartialEq, Eq)]
 struct Frame {
     name: String,
@@ -150,6 +160,14 @@ struct Frame {
 }
 
 impl Frame {
+    fn new((frame, in_source): (&FrameInfo, Option<String>)) -> Self {
+        let name = match frame.func_name() {
+            Some(name) => readable(name),
+            None => format!("{}{}>", offsets::UNNAMED, frame.func_index()),
+        };
+        Self { name, location: in_source.or_else(|| offset(frame)) }
+    }
+
     fn is_machinery(&self) -> bool {
         self.name == "abort" || PANIC_MACHINERY.iter().any(|prefix| self.name.starts_with(prefix))
     }
@@ -163,50 +181,9 @@ impl Frame {
     }
 }
 
-/// Demangles a Rust name and removes its hashes.
-///
-/// C++ names are left alone. Linkers demangle them already, and a hostile C++ name can expand exponentially.
-fn readable(name: &str) -> String {
-    let mangled = if name.len() > MAX_MANGLED { "" } else { name };
-    match rustc_demangle::try_demangle(mangled) {
-        Ok(name) => {
-            // With backreferences, even a short name can take minutes to demangle. Stop when the buffer is full.
-            let mut start = Cursor::new([0; MAX_NAME]);
-            _ = write!(start, "{name:#}");
-            let text = start.get_ref()[..start.position() as usize].utf8_chunks().next();
-            on_one_line(text.map_or("", |text| text.valid()))
-        }
-        Err(_) => on_one_line(&without_hashes(&name[..name.floor_char_boundary(MAX_MANGLED)])),
-    }
-}
-
-/// Truncates `text` to `MAX_NAME` bytes, and replaces its control characters with spaces.
-fn on_one_line(text: &str) -> String {
-    let text = &text[..text.floor_char_boundary(MAX_NAME)];
-    text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect()
-}
-
-/// Removes the hashes that linkers leave in Rust names: `std[28cb60d72c1bce67]::process::abort`.
-fn without_hashes(name: &str) -> String {
-    let is_hash = |text: &str| text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let name = match name.rsplit_once("::h") {
-        Some((path, hash)) if is_hash(hash) => path,
-        _ => name,
-    };
-    let mut parts = name.split('[');
-    let mut readable = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        match part.split_once(']') {
-            Some((hash, rest)) if is_hash(hash) => readable.push_str(rest),
-            _ => readable.extend(["[", part]),
-        }
-    }
-    readable
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{AttemptHandle, Frame, lines, named, readable, with_timeout};
+    use super::{AttemptHandle, Frame, lines, named, with_timeout};
 
     #[tokio::test]
     async fn a_lookup_that_hangs_is_abandoned_after_a_timeout_and_on_stop() {
@@ -216,21 +193,6 @@ mod tests {
         handle.stop();
         let never_polled = std::future::poll_fn(|_| panic!("the lookup was started after the stop"));
         assert_eq!(with_timeout::<u32>(never_polled, &handle).await, 0);
-    }
-
-    #[test]
-    fn names_are_shown_without_hashes() {
-        for (name, expected) in [
-            ("std[28cb60d72c1bce67]::process::abort", "std::process::abort"),
-            ("panic::inner_step::hb43b080f42c76be1", "panic::inner_step"),
-            ("alloc::slice::<impl [T]>::h", "alloc::slice::<impl [T]>::h"),
-            ("main.handle", "main.handle"),
-            ("_ZN5panic10inner_step17hb43b080f42c76be1E", "panic::inner_step"),
-            ("_ZN3foo3barEv", "_ZN3foo3barEv"),
-            ("a\n  at forged", "a   at forged"),
-        ] {
-            assert_eq!(readable(name), expected);
-        }
     }
 
     #[test]

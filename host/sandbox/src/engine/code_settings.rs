@@ -15,10 +15,13 @@ use crate::limits::stacks::GUEST_STACK;
 /// [`instrument`](crate::instrument) and the merging of libraries. Increment it whenever the output of these steps
 /// changes, or they get stricter. Compiled code is cached by the digest of the original file, so stale code would
 /// otherwise be reused.
-const COMPONENTIZE: u32 = 9;
+const COMPONENTIZE: u32 = 10;
 
 /// The bytes of stack that remain for a host call when the guest has used all of its own.
 const HOST_STACK: usize = 1536 << 10;
+
+/// The most frames in a backtrace.
+pub(crate) const BACKTRACE_FRAMES: usize = 32;
 
 /// The engine settings that compiled code depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,7 +72,7 @@ impl CodeSettings {
             .parallel_compilation(false)
             .cranelift_opt_level(OptLevel::Speed)
             .native_unwind_info(false)
-            .wasm_backtrace_max_frames(NonZeroUsize::new(32))
+            .wasm_backtrace_max_frames(NonZeroUsize::new(BACKTRACE_FRAMES))
             .wasm_backtrace_details(WasmBacktraceDetails::Disable)
             // This enables atomic instructions. `instrument` refuses shared memories, and so would the engine.
             .wasm_threads(true)

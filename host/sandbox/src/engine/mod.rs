@@ -23,23 +23,16 @@ use crate::imports::files::gate::SharedFiles;
 use crate::imports::files::tmp::TmpDirs;
 use crate::imports::network::{Network, NetworkOptions};
 use crate::imports::preview1::builtin_dirs::Placeholders;
+use crate::limits::parts::{CORE_INSTANCES, MEMORIES, TABLES};
 use crate::limits::stacks::STACKS_PER_GUEST;
 use crate::limits::{Limits, Metering};
+use crate::load::capacity::Capacity;
 use crate::reuse::discard::Discard;
 use crate::reuse::pool::Pool;
 use crate::script::engine::ScriptEngine;
 use crate::script::shared::SharedEngines;
 use crate::sys::EmptyDir;
 use crate::{imports, limits, sys};
-
-/// The maximum number of memories in a component. QuickJS has two, and other languages have one.
-const MEMORIES: u32 = 4;
-
-/// The maximum number of tables in a component.
-const TABLES: u32 = 8;
-
-/// The maximum number of core instances in a component. One from componentize-py has 14.
-const CORE_INSTANCES: u32 = 32;
 
 /// The bytes allowed for wasmtime's own data about one guest's instances. Room for function references is added to this
 /// amount.
@@ -163,6 +156,10 @@ impl Sandbox {
     /// Returns the sandbox's options, with `slots` and `max_memory` clamped to the supported range.
     pub fn options(&self) -> &SandboxOptions {
         &self.options
+    }
+
+    pub(crate) fn capacity(&self) -> Capacity {
+        Capacity { memory: self.options.max_memory as u64, table_elements: self.options.max_table_elements as u64 }
     }
 
     /// Returns how many instances that were meant to be [reused](crate::Reuse) have been dropped, by reason.

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use wasmtime::{Engine, EngineWeak};
 
 /// How often each running guest calls its epoch callback.
-const TICK: Duration = Duration::from_millis(5);
+pub(crate) const TICK: Duration = Duration::from_millis(5);
 
 /// After this many ticks without a running guest, the ticker thread sleeps until a guest starts. A tick costs
 /// about as much as waking the thread again.

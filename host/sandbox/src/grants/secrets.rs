@@ -133,6 +133,19 @@ impl Secrets {
         known.search(&text, || known.redact(&text)).unwrap_or(text)
     }
 
+    /// Like [`redact`](Self::redact), for bytes that may not be text.
+    pub(crate) fn redact_bytes(&self, bytes: Vec<u8>) -> Vec<u8> {
+        if self.is_empty() {
+            return bytes;
+        }
+        let mut redacted = Vec::with_capacity(bytes.len());
+        for chunk in bytes.utf8_chunks() {
+            redacted.extend(self.redact(chunk.valid().to_owned()).bytes());
+            redacted.extend(chunk.invalid());
+        }
+        redacted
+    }
+
     /// Redacts a job's result. If redacting would make valid JSON invalid, because the secret wasn't inside a string,
     /// the whole result becomes the JSON string `"[secret NAME]"`.
     pub(crate) fn redact_result(&self, text: String) -> String {

@@ -4,6 +4,7 @@
 //! Everything is linked for every guest. A function that isn't granted fails when it is called.
 //! [`bounds`] lists every function and what limits it.
 
+mod blocking;
 pub(crate) mod bounds;
 pub(crate) mod config;
 mod engine;
@@ -27,7 +28,7 @@ use wasmtime_wasi::p2::bindings::filesystem::{preopens, types as filesystem};
 use self::files::descriptor::HasFiles;
 use crate::attempt::state::Host;
 use crate::bindings::ReusableJobHandler;
-use crate::bindings::jobq::handler::types;
+use crate::bindings::jobq::handler::{queue, types, workflow};
 
 /// Builds the linker for components. This takes a quarter of a millisecond, so it is done once per engine.
 pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
@@ -37,7 +38,8 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     // The next definitions replace some of wasmtime-wasi's, to enforce grants and record what is denied.
     linker.allow_shadowing(true);
     preopens::add_to_linker::<_, HasFiles>(&mut linker, Host::files)?;
-    filesystem::add_to_linker::<_, HasFiles>(&mut linker, Host::files)?;
+    filesystem::add_to_linker::<_, HasFiles>(&mut linker, |host| host.in_call("wasi:filesystem/types").files())?;
+    blocking::add_to_linker(&mut linker)?;
     random::add_to_linker(&mut linker)?;
     sockets::add_to_linker(&mut linker, Host::sockets)?;
     wasmtime_wasi_http::p2::add_only_http_to_linker_async(&mut linker)?;
@@ -49,6 +51,12 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     logging::add_to_linker(&mut linker)?;
     engine::add_to_linker(&mut linker)?;
     ReusableJobHandler::add_to_linker::<_, HasSelf<Host>>(&mut linker, |host| host)?;
+
+    // These two wait for the database.
+    linker.allow_shadowing(true);
+    queue::add_to_linker::<_, HasSelf<Host>>(&mut linker, |host| host.in_call("jobq:handler/queue"))?;
+    workflow::add_to_linker::<_, HasSelf<Host>>(&mut linker, |host| host.in_call("jobq:handler/workflow"))?;
+    linker.allow_shadowing(false);
     Ok(linker)
 }
 

@@ -6,6 +6,7 @@ use wasmtime::ResourceLimiter;
 
 use super::Limits;
 use super::host_shortage::is_shortage;
+use super::parts::{CORE_INSTANCES, MEMORIES, TABLES};
 
 /// The size of one table element, in bytes.
 const ELEMENT: usize = size_of::<usize>();
@@ -26,6 +27,15 @@ pub(crate) struct HostMemoryExceeded {
     limit: ByteSize,
 }
 
+/// The values of a typed export that don't fit into its memory limit.
+#[derive(Clone, Copy, Debug, Error)]
+pub(crate) enum ValuesExceedMemory {
+    #[error("its arguments")]
+    Arguments,
+    #[error("its return value")]
+    Result,
+}
+
 /// Adds up the memory that a guest uses, and refuses growth beyond the limit.
 ///
 /// A growth that this limiter allows stays counted even if it then fails. wasmtime 48 also reports failed growths that
@@ -39,6 +49,8 @@ pub(crate) struct Memory {
     used: usize,
     /// The part of `used` that is host memory.
     in_host: usize,
+    /// The part of `used` that the arguments of a typed export take in the host.
+    arguments: usize,
     peak: usize,
     refused: Option<Refused>,
     /// The error from the first growth that was within the limit, but that the operating system refused.
@@ -50,7 +62,7 @@ pub(crate) struct Memory {
 /// The first growth that a limit refused, kept to explain a later trap.
 #[derive(Clone, Copy, Debug)]
 enum Refused {
-    Bytes { used: usize, wanted: usize },
+    Bytes { used: usize, wanted: usize, arguments: usize },
     Table { elements: usize },
 }
 
@@ -63,6 +75,7 @@ impl Memory {
             max_table_elements,
             used: 0,
             in_host: 0,
+            arguments: 0,
             peak: 0,
             refused: None,
             refused_by_host: None,
@@ -99,6 +112,30 @@ impl Memory {
         Ok(())
     }
 
+    /// Returns the bytes that the host may take for a typed export's values. The allowance lets a guest at its limit
+    /// return a small result.
+    pub(crate) fn room(&self) -> usize {
+        self.limit.saturating_sub(self.used) + HOST_ALLOWANCE
+    }
+
+    /// Sets how much host memory the arguments of a typed export use. They must fit into its [`room`](Self::room).
+    pub(crate) fn set_argument_bytes(&mut self, bytes: usize) {
+        self.used -= self.arguments;
+        self.arguments = bytes.saturating_sub(HOST_ALLOWANCE);
+        self.used += self.arguments;
+        self.peak = self.peak.max(self.used);
+    }
+
+    /// Includes in the peak that a typed export's result takes this much [`room`](Self::room). It fitted when it was
+    /// copied, so this fails only if the guest has grown since, which it can while it cleans up.
+    pub(crate) fn count_result(&mut self, bytes: usize) -> Result<(), ValuesExceedMemory> {
+        if bytes > self.room() {
+            return Err(ValuesExceedMemory::Result);
+        }
+        self.peak = self.peak.max(self.used + bytes.saturating_sub(HOST_ALLOWANCE));
+        Ok(())
+    }
+
     /// Returns the bytes that count against the limit now.
     pub(crate) fn used(&self) -> usize {
         self.used
@@ -116,11 +153,16 @@ impl Memory {
     /// Returns why a limit refused an allocation, if one did. `place` says where to raise the limit.
     pub(crate) fn refusal(&self, place: &str) -> Option<String> {
         Some(match self.refused? {
-            Refused::Bytes { used, wanted } => {
+            Refused::Bytes { used, wanted, arguments } => {
                 let limit = ByteSize::b(self.limit as u64);
                 let used = ByteSize::b(used as u64);
                 let wanted = ByteSize::b(wanted as u64);
-                format!("it held {used} of its memory limit of {limit} and asked for {wanted} more (`memory`)")
+                let mut refusal =
+                    format!("it held {used} of its memory limit of {limit} and asked for {wanted} more (`memory`)");
+                if arguments > 0 {
+                    refusal += &format!("; the host held {} of that for its arguments", ByteSize::b(arguments as u64));
+                }
+                refusal
             }
             Refused::Table { elements } => format!(
                 "it asked for a table of {elements} elements, more than the limit of {}; {}",
@@ -144,7 +186,7 @@ impl Memory {
     fn grow(&mut self, by: usize) -> bool {
         let total = self.used.saturating_add(by);
         if total > self.limit {
-            self.refused.get_or_insert(Refused::Bytes { used: self.used, wanted: by });
+            self.refused.get_or_insert(Refused::Bytes { used: self.used, wanted: by, arguments: self.arguments });
             return false;
         }
         self.used = total;
@@ -183,15 +225,15 @@ impl ResourceLimiter for Memory {
     }
 
     fn instances(&self) -> usize {
-        64
+        CORE_INSTANCES as usize
     }
 
     fn tables(&self) -> usize {
-        64
+        TABLES as usize
     }
 
     fn memories(&self) -> usize {
-        16
+        MEMORIES as usize
     }
 }
 

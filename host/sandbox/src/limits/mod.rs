@@ -4,6 +4,7 @@ pub(crate) mod disk;
 pub(crate) mod file_threads;
 pub(crate) mod host_shortage;
 pub(crate) mod memory;
+pub(crate) mod parts;
 pub(crate) mod stacks;
 pub(crate) mod write;
 

@@ -15,9 +15,10 @@ use wit_component::ComponentEncoder;
 use super::core_program;
 use super::core_program::START;
 use super::error::LoadError;
-use super::missing_imports::MissingImports;
+use super::missing_imports::{MissingImports, shown};
 use super::options::UnknownImports;
-use super::sections::{sections, unreadable};
+use super::sections::sections;
+use crate::imports::bounds;
 
 /// The maximum number of imports in a core module. The limit is needed because the daemon itself collects the imports,
 /// before the module is validated.
@@ -72,13 +73,22 @@ fn convert<'a>(
             missing.map_or(error, LoadError::MissingImports)
         }),
         FileKind::Program => match MissingImports::of_module(&imports) {
-            Some(missing) if missing.prevents_loading(unknown_imports) => Err(LoadError::MissingImports(missing)),
+            Some(missing) if missing.prevents_loading(unknown_imports) => Err(lacking(missing, &imports)),
             _ => Ok(core_program::carry(wasm).into()),
         },
         FileKind::Library => {
             let missing = MissingImports::of_module(&imports).map(MissingImports::without_traps);
-            Err(missing.map_or(LoadError::CoreModule, LoadError::MissingImports))
+            Err(missing.map_or(LoadError::CoreModule, |missing| lacking(missing, &imports)))
         }
+    }
+}
+
+/// Returns the error for a core module without a `component-type` section, whose `missing` imports this host may well
+/// provide to a component.
+fn lacking(missing: MissingImports, imports: &[Import<'_>]) -> LoadError {
+    match imports.iter().find(|import| bounds::has_package_of(import.module)) {
+        Some(import) => LoadError::NoWorld(shown(import.module)),
+        None => LoadError::MissingImports(missing),
     }
 }
 
@@ -112,7 +122,7 @@ fn outline(wasm: &[u8]) -> Result<Outline<'_>, LoadError> {
             Payload::CustomSection(section) => has_world |= section.name().starts_with("component-type"),
             Payload::ImportSection(section) if !is_component => {
                 for import in section.into_imports() {
-                    imports.push(import.map_err(unreadable)?);
+                    imports.push(import?);
                     if imports.len() > MAX_IMPORTS {
                         return Err(LoadError::TooLarge(format!("it has more than {MAX_IMPORTS} imports")));
                     }
@@ -120,7 +130,7 @@ fn outline(wasm: &[u8]) -> Result<Outline<'_>, LoadError> {
             }
             Payload::ExportSection(exports) if !is_component => {
                 for export in exports {
-                    has_start |= export.map_err(unreadable)?.name == START;
+                    has_start |= export?.name == START;
                 }
             }
             _ => {}
@@ -149,6 +159,7 @@ fn adapt(module: &[u8], adapter: &[u8]) -> Result<Vec<u8>, LoadError> {
 /// Returns the error for a file that isn't WebAssembly, which says what the file seems to be instead.
 fn not_wasm(bytes: &[u8]) -> LoadError {
     const NATIVE: [&[u8]; 5] = [b"\x7fELF", b"MZ", b"\xcf\xfa\xed\xfe", b"\xfe\xed\xfa\xcf", b"\xca\xfe\xba\xbe"];
+    const WAT: [&str; 4] = ["(module", "(component", ";;", "(;"];
     if bytes.is_empty() {
         return LoadError::Empty;
     }
@@ -160,7 +171,7 @@ fn not_wasm(bytes: &[u8]) -> LoadError {
     }
     match std::str::from_utf8(bytes) {
         Ok(text) if !text.contains('\0') => match text.trim_start() {
-            text if text.starts_with("(module") || text.starts_with("(component") => LoadError::Wat,
+            text if WAT.iter().any(|start| text.starts_with(start)) => LoadError::Wat,
             text => LoadError::Text(text.chars().take(SHOWN).collect()),
         },
         _ => LoadError::NotWasm(hex::encode(&bytes[..bytes.len().min(SHOWN)])),

@@ -113,7 +113,7 @@ pub(crate) fn functions(module: &Module) -> Vec<String> {
 
 /// Whether the component `wasm` is a carrier, which does nothing but export a core module. Only a carrier may be
 /// instantiated while loading, because instantiating any other component could run guest code.
-fn carries_module(wasm: &[u8]) -> bool {
+pub(super) fn carries_module(wasm: &[u8]) -> bool {
     let Some(Ok(Payload::ModuleSection { unchecked_range, .. })) = Parser::new(0).parse_all(wasm).nth(1) else {
         return false;
     };
@@ -129,7 +129,7 @@ pub(crate) fn carried(component: &Component, wasm: &[u8]) -> Result<Option<Modul
     let engine = component.engine();
     let mut store = Store::new(engine, ());
     let instance = component::Linker::new(engine).instantiate(&mut store, component);
-    let instance = instance.map_err(|error| LoadError::from_compile(&error))?;
+    let instance = instance.map_err(LoadError::from_wasmtime)?;
     Ok(instance.get_module(&mut store, NAME))
 }
 

@@ -1,35 +1,23 @@
 //! Why a file can't be loaded, with messages that say what to do about it.
 
+use std::io;
+
 use bytesize::ByteSize;
 use rustix::io::Errno;
+use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::flags::{MAX_FLAGS, TOO_MANY_FLAGS};
-use super::instrument::SHARED_MEMORY;
-use super::missing_imports::{MissingImports, first_few, shown};
+use super::missing_imports::MissingImports;
 use crate::bindings;
 use crate::engine::error::EngineError;
 use crate::limits::memory::table_remedy;
+use crate::typed::exports::ExportError;
 
-/// Phrases that identify a wasmparser error about a WebAssembly extension that `wasm_extensions` has disabled.
-const EXTENSIONS_OFF: &[&str] = &[
-    "exceptions proposal",
-    "exceptions support",
-    "exception handling feature",
-    "`gc` proposal",
-    "gc proposal",
-    "gc feature",
-    "gc support",
-    "gc types",
-    "memory64 must be enabled",
-    "wide arithmetic support",
-];
-
-/// Phrases that identify a wasmparser error about any other disabled feature of the component model.
-const NEWER_FEATURES: &[&str] = &["requires the component model", "require the component model", "`cm-", "`cm64`"];
+/// The remedy for a core module that lacks its `component-type` section.
+const EMBED: &str = "add its WIT with `wasm-tools component embed wit IN.wasm --world WORLD -o OUT.wasm`";
 
 /// Why a file isn't a handler that this host can run.
-#[derive(Debug, Error)]
+#[derive(Debug, Error, Serialize, Deserialize)]
 pub enum LoadError {
     /// The file is empty.
     #[error("the file is empty")]
@@ -38,7 +26,7 @@ pub enum LoadError {
     #[error("the file ends unexpectedly: it was truncated, or is still being written")]
     Truncated,
     /// The file is in the WebAssembly text format.
-    #[error("convert it with `wasm-tools parse`, because it is WebAssembly in text format")]
+    #[error("convert it with `wasm-tools parse IN.wat -o OUT.wasm`, because it is WebAssembly in text format")]
     Wat,
     /// The file is some other text, which starts with these characters.
     #[error("this is text, not WebAssembly; it starts with {0:?}")]
@@ -54,10 +42,13 @@ pub enum LoadError {
     NotWasm(String),
     /// A core module that is neither a program nor a handler.
     #[error(
-        "use its WASI command-line build, or build it with the bindings of the world `job-handler` and keep their \
-         `component-type` section. It is a core module with neither that section nor `_start`, so jobq has nothing to call"
+        "use its WASI command-line build, or, if it was built for a WIT world, {EMBED}. It is a core module with neither \
+         a `component-type` section nor `_start`, so jobq has nothing to call"
     )]
     CoreModule,
+    /// A core module that imports this interface of the component model, but doesn't describe its types.
+    #[error("{EMBED}. It is a core module that imports `{0}`, but has no `component-type` section")]
+    NoWorld(String),
     /// The file has imports that this host doesn't provide.
     #[error("{0}")]
     MissingImports(MissingImports),
@@ -66,8 +57,9 @@ pub enum LoadError {
     Threads,
     /// The file uses the exception handling instructions that preceded the standard ones.
     #[error(
-        "convert it with `wasm-opt --all-features --translate-to-exnref`, or build it for standard exceptions (clang: \
-         `-mllvm -wasm-use-legacy-eh=false`). It uses legacy exceptions, which this host does not support"
+        "build it for standard exceptions (clang: `-mllvm -wasm-use-legacy-eh=false`), or convert its core module with \
+         Binaryen 132 or later: `wasm-opt -all --disable-compact-imports --disable-custom-descriptors \
+         --translate-to-exnref -g IN.wasm -o OUT.wasm`. It uses legacy exceptions, which this host does not support"
     )]
     LegacyExceptions,
     /// The file uses an extension, and [`SandboxOptions::wasm_extensions`](crate::SandboxOptions) is off.
@@ -116,25 +108,25 @@ pub enum LoadError {
     )]
     NewerFeature(String),
     /// One of the file's imports, streams or futures can carry more `flags` than the host may copy.
-    #[error("pass those values as integers, because {0}: a stream or list of them, or more than {MAX_FLAGS}")]
-    TooManyFlags(String),
+    #[error(
+        "pass those values as integers, because {carrier} can carry too many `flags`: a stream or list of them, or more \
+         than {limit}"
+    )]
+    TooManyFlags {
+        /// The import, or "a stream or future".
+        carrier: String,
+        /// The most `flags` in one value.
+        limit: usize,
+    },
     /// The file was built for another version of the contract.
     #[error("rebuild it for `jobq:handler@0.1.x`, or update jobq. It was built for the contract `{wanted}`")]
     Contract {
         /// The package name and version that the file was built for.
         wanted: String,
     },
-    /// A valid component that isn't a handler.
-    #[error(
-        "build it for the world `job-handler` of wit/, or as a program with a main function. It exports {}, but jobq \
-         calls only a handler of `jobq:handler@0.1.x`, or a `wasi:cli` command or `wasi:http` service of WASI 0.2 \
-         or 0.3",
-        exported(.exports)
-    )]
-    OtherWorld {
-        /// The names of the component's exports.
-        exports: Vec<String>,
-    },
+    /// A valid component in which jobq finds no function to call.
+    #[error(transparent)]
+    Export(#[from] ExportError),
     /// A program that is a core module imports a function of WASI with the wrong type.
     #[error(
         "build it for wasm32 (WASI has no 64-bit version), with a current toolchain. It imports `{what}` with a different \
@@ -188,87 +180,54 @@ pub enum LoadError {
         /// The largest table limit of any job type.
         limit: u64,
     },
-    /// The file has more imports, memories, tables or instances than a guest may have.
+    /// The component has more memories, tables or core instances than a slot has room for.
+    #[error("compose it of fewer parts, because it has {count} {what}, and a plugin can have at most {limit}")]
+    TooManyParts {
+        /// `memories`, `tables` or `core instances`.
+        what: String,
+        /// How many it has.
+        count: usize,
+        /// How many it may have.
+        limit: u32,
+    },
+    /// The file exceeds another of the fixed limits, which the text names.
     #[error("it exceeds the limits for a handler: {0}")]
     TooLarge(String),
+    /// The system had no memory left while the file was compiled or loaded.
+    #[error("the system had no memory left to load it; to try again, copy or touch the file")]
+    HostOutOfMemory,
+    /// The file has passed jobq's checks, but wasmtime can't compile or load it.
+    #[error("wasmtime cannot compile or load it: {0}")]
+    Wasmtime(String),
     /// The engine can't be created.
     #[error(transparent)]
+    #[serde(skip)]
     Engine(#[from] EngineError),
 }
 
 impl LoadError {
-    /// Whether the system refused to make code executable: because of `prctl(PR_SET_MDWE)`, a seccomp filter, SELinux,
-    /// or a file system mounted `noexec`.
-    fn forbids_execution(error: &wasmtime::Error) -> bool {
-        let errno = error.downcast_ref::<Errno>();
-        errno.is_some_and(|errno| matches!(*errno, Errno::ACCESS | Errno::PERM))
-            && format!("{error:#}").contains("unable to make memory executable")
-    }
-
-    /// Classifies an error from compiling a component or loading its code.
-    pub fn from_compile(error: &wasmtime::Error) -> Self {
+    /// Converts an error from compiling a component or loading its code, after the component has passed jobq's checks.
+    pub(crate) fn from_wasmtime(error: wasmtime::Error) -> Self {
         let root_cause = error.root_cause().to_string();
-        if Self::forbids_execution(error) {
+        let errno = error.downcast_ref::<Errno>();
+        let is_out_of_memory = error.is::<wasmtime::OutOfMemory>()
+            || errno == Some(&Errno::NOMEM)
+            || error.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::OutOfMemory);
+        if is_out_of_memory {
+            Self::HostOutOfMemory
+        } else if matches!(errno, Some(&(Errno::ACCESS | Errno::PERM))) {
+            // The code is in memory or in an open file, so only making it executable can be forbidden.
             Self::NoExecutableMemory(root_cause)
         } else {
-            Self::from_compile_text(&format!("{error:#}"), root_cause)
-        }
-    }
-
-    /// Like [`from_compile`](Self::from_compile), but for the text of an error from another process.
-    pub fn from_compile_text(text: &str, root_cause: String) -> Self {
-        let mentions = |phrases: &[&str]| phrases.iter().any(|phrase| root_cause.contains(phrase));
-        if mentions(&["component model async feature"]) {
-            Self::AsyncOfTenant
-        } else if mentions(&["component model threading feature"]) {
-            Self::ComponentThreads
-        } else if mentions(&["component model async stackful feature"]) {
-            Self::Stackful
-        } else if mentions(&["name `[async"]) {
-            Self::Wasi3Draft
-        } else if mentions(&[TOO_MANY_FLAGS]) {
-            Self::TooManyFlags(root_cause)
-        } else if mentions(NEWER_FEATURES) {
-            Self::NewerFeature(root_cause)
-        } else if mentions(&[SHARED_MEMORY]) {
-            Self::Threads
-        } else if mentions(&["legacy_exceptions", "legacy exceptions"]) {
-            Self::LegacyExceptions
-        } else if mentions(EXTENSIONS_OFF) {
-            Self::ExtensionsOff(root_cause)
-        } else if let Some((minimum, limit)) = over_limit(text, "minimum byte size of ") {
-            Self::Memory { minimum, limit }
-        } else if let Some((minimum, limit)) = over_limit(text, "minimum element size of ") {
-            Self::Table { minimum, limit }
-        } else if text.contains("pooling allocator requirements") || text.contains("pooling allocator's") {
-            Self::TooLarge(root_cause)
-        } else if text.contains("unexpected end") {
-            Self::Truncated
-        } else {
-            Self::Invalid(root_cause)
+            Self::Wasmtime(root_cause)
         }
     }
 }
 
-/// Extracts the required size and the limit from a wasmtime error such as "… minimum byte size of 268435456 which
-/// exceeds the limit of 0x8000000 bytes". `before_minimum` is the phrase in front of the first number.
-fn over_limit(text: &str, before_minimum: &str) -> Option<(u64, u64)> {
-    let number = |before: &str| {
-        let digits = text.split_once(before)?.1.split_whitespace().next()?;
-        match digits.strip_prefix("0x") {
-            Some(hex) => u64::from_str_radix(hex, 16).ok(),
-            None => digits.parse().ok(),
-        }
-    };
-    number(before_minimum).zip(number("exceeds the limit of "))
-}
-
-fn exported(exports: &[String]) -> String {
-    if exports.is_empty() {
-        return "nothing".into();
+impl From<wasmparser::Error> for LoadError {
+    fn from(error: wasmparser::Error) -> Self {
+        Self::Invalid(error.to_string())
     }
-    let names = exports.iter().map(|name| format!("`{}`", shown(name))).collect();
-    first_few(names, ", ")
 }
 
 #[cfg(test)]
@@ -277,14 +236,13 @@ mod tests {
 
     #[test]
     fn forbidden_executable_memory_is_not_blamed_on_the_file() {
-        let refused = |errno: Errno| wasmtime::Error::from(errno).context("unable to make memory executable");
         for errno in [Errno::ACCESS, Errno::PERM] {
-            let message = LoadError::from_compile(&refused(errno)).to_string();
+            let message = LoadError::from_wasmtime(wasmtime::Error::from(errno).context("any words")).to_string();
             assert!(
                 message.contains("forbids executable memory") && message.contains("MemoryDenyWriteExecute"),
                 "{message}"
             );
         }
-        assert!(matches!(LoadError::from_compile(&Errno::ACCESS.into()), LoadError::Invalid(_)));
+        assert!(matches!(LoadError::from_wasmtime(Errno::INVAL.into()), LoadError::Wasmtime(_)));
     }
 }

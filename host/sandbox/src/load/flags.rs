@@ -12,18 +12,15 @@ use wasmparser::component_types::{
 };
 use wasmparser::types::Types;
 use wasmparser::{Parser, Payload, ValidPayload, Validator, WasmFeatures};
-use wasmtime::Result;
 
+use super::error::LoadError;
 use super::missing_imports::shown;
 
 /// The most `flags` that such a value can hold.
-pub(super) const MAX_FLAGS: usize = 1_000;
-
-/// The end of the error for a value that can hold more.
-pub(super) const TOO_MANY_FLAGS: &str = "can carry too many `flags`";
+const MAX_FLAGS: usize = 1_000;
 
 /// Fails if an import of a valid `component`, or one of its streams or futures, can carry more than [`MAX_FLAGS`].
-pub(super) fn check(component: &[u8], features: WasmFeatures) -> Result<()> {
+pub(super) fn check(component: &[u8], features: WasmFeatures) -> Result<(), LoadError> {
     let mut validator = Validator::new_with_features(features);
     let mut counter = Counter::default();
     let mut imports = Vec::new();
@@ -53,12 +50,16 @@ pub(super) fn check(component: &[u8], features: WasmFeatures) -> Result<()> {
     Ok(())
 }
 
+fn too_many(carrier: String) -> LoadError {
+    LoadError::TooManyFlags { carrier, limit: MAX_FLAGS }
+}
+
 /// Caches how many `flags` a value of each type can hold, because types share their parts.
 #[derive(Default)]
 struct Counter(HashMap<ComponentDefinedTypeId, usize>);
 
 impl Counter {
-    fn check_streams(&mut self, types: &Types) -> Result<()> {
+    fn check_streams(&mut self, types: &Types) -> Result<(), LoadError> {
         for index in 0..types.as_ref().component_type_count() {
             let ComponentAnyTypeId::Defined(id) = types.component_any_type_at(index) else { continue };
             let flags = match &types[id] {
@@ -66,12 +67,14 @@ impl Counter {
                 ComponentDefinedType::Future { ty, .. } => self.sum(types, ty),
                 _ => 0,
             };
-            wasmtime::ensure!(flags <= MAX_FLAGS, "a stream or future {TOO_MANY_FLAGS}");
+            if flags > MAX_FLAGS {
+                return Err(too_many("a stream or future".to_owned()));
+            }
         }
         Ok(())
     }
 
-    fn check_import(&mut self, types: &Types, name: &str, import: ComponentEntityType) -> Result<()> {
+    fn check_import(&mut self, types: &Types, name: &str, import: ComponentEntityType) -> Result<(), LoadError> {
         match import {
             ComponentEntityType::Instance(id) => {
                 for item in types[id].exports.values() {
@@ -80,7 +83,9 @@ impl Counter {
             }
             ComponentEntityType::Func(id) => {
                 let flags = self.sum(types, types[id].params.iter().map(|(_, ty)| ty));
-                wasmtime::ensure!(flags <= MAX_FLAGS, "the import `{}` {TOO_MANY_FLAGS}", shown(name));
+                if flags > MAX_FLAGS {
+                    return Err(too_many(format!("the import `{}`", shown(name))));
+                }
             }
             _ => {}
         }

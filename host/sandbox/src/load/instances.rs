@@ -5,7 +5,8 @@
 
 use wasmparser::{ComponentAlias, ComponentExternalKind, ComponentInstance, ComponentOuterAliasKind};
 use wasmparser::{ComponentTypeRef, Payload};
-use wasmtime::Result;
+
+use super::error::LoadError;
 
 /// The maximum number of component instances. A plugin usually has two, plus two for each composed component.
 const MAX_INSTANCES: usize = 64;
@@ -28,7 +29,7 @@ struct Definition {
 
 impl Instances {
     /// Counts the instances that one parsed section creates. Fails if the total is too high, or can't be determined.
-    pub(super) fn count(&mut self, payload: &Payload<'_>) -> Result<()> {
+    pub(super) fn count(&mut self, payload: &Payload<'_>) -> Result<(), LoadError> {
         match payload {
             Payload::Version { encoding, .. } => {
                 let is_component = *encoding == wasmparser::Encoding::Component;
@@ -53,7 +54,7 @@ impl Instances {
 }
 
 impl Definition {
-    fn add(&mut self, payload: &Payload<'_>) -> Result<()> {
+    fn add(&mut self, payload: &Payload<'_>) -> Result<(), LoadError> {
         match payload {
             Payload::ComponentInstanceSection(instances) => {
                 for instance in instances.clone() {
@@ -93,12 +94,15 @@ impl Definition {
         Ok(())
     }
 
-    fn instantiate(&mut self, index: u32) -> Result<()> {
+    fn instantiate(&mut self, index: u32) -> Result<(), LoadError> {
         let Some(Some(instances)) = self.components.get(index as usize) else {
-            wasmtime::bail!("it instantiates an imported or aliased component; nest the component where it is used");
+            let reason = "it instantiates an imported or aliased component; nest the component where it is used";
+            return Err(LoadError::TooLarge(reason.to_owned()));
         };
         self.nested += instances;
-        wasmtime::ensure!(self.nested < MAX_INSTANCES, "it has more than {MAX_INSTANCES} component instances");
+        if self.nested >= MAX_INSTANCES {
+            return Err(LoadError::TooLarge(format!("it has more than {MAX_INSTANCES} component instances")));
+        }
         Ok(())
     }
 }

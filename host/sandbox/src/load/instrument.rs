@@ -9,13 +9,12 @@
 //! This applies to wasmtime 48, and no upstream report is known. The empty loops can go when wasmtime bounds the code
 //! that runs between two epoch checks.
 
-use wasm_encoder::Encode;
-use wasmparser::{Catch, FunctionBody, Operator, Parser, Payload, Validator, WasmFeatures};
-use wasmtime::{Engine, Result};
+use wasm_encoder::{Encode, Function, Section as _};
+use wasmparser::{Catch, FunctionBody, Operator, Parser, Payload};
 
-use super::flags;
+use super::error::LoadError;
 use super::instances::Instances;
-use super::merge::merge;
+use super::offsets::{EMPTY_LOOP, GeneratedNames, Origin};
 use super::overhead::{PassiveElements, has_huge_name};
 
 /// The number of instructions that may run after a call returns before the epoch is checked. Returning through a
@@ -27,51 +26,58 @@ const MAX_UNCHECKED: usize = 500;
 /// takes about a second.
 const MAX_CATCHES: usize = 1_000;
 
-/// The error for a file that defines a shared memory.
-pub(super) const SHARED_MEMORY: &str = "it has a shared memory";
-
-/// The encoding of `loop end`, which does nothing but make wasmtime check the epoch.
-const EMPTY_LOOP: [u8; 3] = [0x03, 0x40, 0x0b];
-
-/// Adds interruption points to a component from [`componentize`](crate::componentize). Compile the result.
+/// Adds interruption points to a component from [`componentize`](crate::componentize).
 ///
 /// # Errors
 ///
 /// Fails if `wasm` is malformed or has a shared memory, or if its instances would need too much host memory or time.
-pub fn instrument(wasm: &[u8]) -> Result<Vec<u8>> {
-    let mut output = Nested::default();
+pub fn instrument(wasm: &[u8]) -> Result<Vec<u8>, LoadError> {
+    instrument_from(wasm, Origin::Component)
+}
+
+/// Like [`instrument`], for a component that was made from `origin`.
+pub(super) fn instrument_from(wasm: &[u8], origin: Origin) -> Result<Vec<u8>, LoadError> {
+    let mut output = Rewriter::default();
     let mut instances = Instances::default();
-    let mut remaining_bodies = 0;
     let mut passive_elements = PassiveElements::default();
+    let mut names = GeneratedNames::default();
     for payload in Parser::new(0).parse_all(wasm) {
         let payload = payload?;
         passive_elements.count(&payload)?;
         instances.count(&payload)?;
         refuse_shared_memory(&payload)?;
-        match (&payload, payload.as_section()) {
-            (Payload::CustomSection(section), _) if has_huge_name(section) => {}
-            (Payload::Version { range, .. }, _) => output.current.extend(&wasm[range.clone()]),
-            (Payload::ModuleSection { .. } | Payload::ComponentSection { .. }, Some((id, _))) => output.open(id),
-            (Payload::End(_), _) => output.close(),
-            (Payload::CodeSectionStart { count: count @ 1.., .. }, Some((id, _))) => {
-                output.open(id);
-                count.encode(&mut output.current);
-                remaining_bodies = *count;
+        match &payload {
+            Payload::CustomSection(section) if has_huge_name(section) => continue,
+            Payload::Version { range, .. } => names = GeneratedNames::new(range.start, origin),
+            Payload::CodeSectionEntry(body) => {
+                let (code, insertions) = with_checks(body)?;
+                names.add(body.range().start, &insertions);
+                output.add_body(&code);
             }
-            (Payload::CodeSectionEntry(body), _) => {
-                with_checks(body)?.encode(&mut output.current);
-                remaining_bodies -= 1;
-                if remaining_bodies == 0 {
-                    output.close();
+            Payload::End(_) => {
+                if let Some(section) = std::mem::take(&mut names).section() {
+                    section.append_to(&mut output.current);
                 }
             }
-            (_, Some((id, range))) => {
-                output.current.push(id);
-                // The range is out of bounds only in a truncated file, and the parser reports that error in the next
-                // iteration.
-                wasm.get(range).unwrap_or_default().encode(&mut output.current);
-            }
-            (_, None) => {}
+            _ => names.read(&payload),
+        }
+        output.copy(&payload, wasm);
+    }
+    Ok(output.current)
+}
+
+/// Returns a valid `component` without its custom sections, and with functions that do nothing but trap.
+pub(super) fn without_code(component: &[u8]) -> Result<Vec<u8>, LoadError> {
+    let mut trap = Function::new([]);
+    trap.instructions().unreachable().end();
+    let trap = trap.into_raw_body();
+
+    let mut output = Rewriter::default();
+    for payload in Parser::new(0).parse_all(component) {
+        match payload? {
+            Payload::CustomSection(_) => {}
+            Payload::CodeSectionEntry(_) => output.add_body(&trap),
+            payload => output.copy(&payload, component),
         }
     }
     Ok(output.current)
@@ -79,40 +85,58 @@ pub fn instrument(wasm: &[u8]) -> Result<Vec<u8>> {
 
 /// The engine accepts the threads proposal for its atomic instructions, which single-threaded programs contain too. On
 /// a shared memory, `memory.atomic.wait` would block the thread where no timeout can interrupt it.
-fn refuse_shared_memory(payload: &Payload<'_>) -> Result<()> {
+fn refuse_shared_memory(payload: &Payload<'_>) -> Result<(), LoadError> {
     if let Payload::MemorySection(memories) = payload {
         for memory in memories.clone() {
-            wasmtime::ensure!(!memory?.shared, SHARED_MEMORY);
+            if memory?.shared {
+                return Err(LoadError::Threads);
+            }
         }
     }
     Ok(())
 }
 
-/// Instruments a component, merges its shared libraries and compiles it for `engine`. A tenant's component must be
-/// synchronous, because wasmtime's scheduler is too new to expose to untrusted code.
-pub(crate) fn precompile(engine: &Engine, component: &[u8], is_of_tenant: bool) -> Result<Vec<u8>> {
-    let component = instrument(component)?;
-    let mut features = engine.get_wasm_features();
-    if is_of_tenant {
-        features.remove(WasmFeatures::CM_ASYNC);
-    }
-    // Validate the component before compiling it. Otherwise, wasmtime would report an invalid function only after it
-    // had compiled all the valid ones, which can take minutes.
-    Validator::new_with_features(features).validate_all(&component)?;
-    flags::check(&component, features)?;
-    let component = merge(&component, features).unwrap_or(component);
-    engine.precompile_component(&component)
-}
-
-/// A buffer for writing nested sections. A section starts with its length, so its content is collected in `current`
-/// until the section is closed, and is then appended to its parent.
+/// Copies a component while it is parsed, with new bodies for its functions.
+///
+/// A section starts with its length, so its content is collected in `current` until the section is closed, and is then
+/// appended to its parent.
 #[derive(Default)]
-struct Nested {
+struct Rewriter {
     current: Vec<u8>,
     parents: Vec<Vec<u8>>,
+    /// The bodies that the open code section still lacks.
+    missing_bodies: u32,
 }
 
-impl Nested {
+impl Rewriter {
+    /// Copies `payload` from `wasm`, unless it is the body of a function.
+    fn copy(&mut self, payload: &Payload<'_>, wasm: &[u8]) {
+        match (payload, payload.as_section()) {
+            (Payload::Version { range, .. }, _) => self.current.extend(&wasm[range.clone()]),
+            (Payload::ModuleSection { .. } | Payload::ComponentSection { .. }, Some((id, _))) => self.open(id),
+            (Payload::End(_), _) => self.close(),
+            (Payload::CodeSectionStart { count: count @ 1.., .. }, Some((id, _))) => {
+                self.open(id);
+                count.encode(&mut self.current);
+                self.missing_bodies = *count;
+            }
+            (_, Some((id, range))) => {
+                self.current.push(id);
+                // The range is out of bounds only in a truncated file, and the parser reports that error next.
+                wasm.get(range).unwrap_or_default().encode(&mut self.current);
+            }
+            (_, None) => {}
+        }
+    }
+
+    fn add_body(&mut self, code: &[u8]) {
+        code.encode(&mut self.current);
+        self.missing_bodies -= 1;
+        if self.missing_bodies == 0 {
+            self.close();
+        }
+    }
+
     fn open(&mut self, id: u8) {
         self.current.push(id);
         self.parents.push(std::mem::take(&mut self.current));
@@ -126,15 +150,16 @@ impl Nested {
 }
 
 /// Returns the code of a function, with an empty loop inserted wherever more than `MAX_UNCHECKED` instructions could
-/// otherwise run after a call without an epoch check.
-fn with_checks(body: &FunctionBody<'_>) -> Result<Vec<u8>> {
+/// otherwise run after a call without an epoch check. Also returns the offsets of those loops in the new code.
+fn with_checks(body: &FunctionBody<'_>) -> Result<(Vec<u8>, Vec<usize>), LoadError> {
     let bytes = body.as_bytes();
     let mut reader = body.get_operators_reader()?;
     if bytes.len() <= MAX_UNCHECKED {
-        return Ok(bytes.to_vec());
+        return Ok((bytes.to_vec(), Vec::new()));
     }
     let mut flow = Flow::default();
     let mut output = Vec::with_capacity(bytes.len());
+    let mut insertions = Vec::new();
     let mut copied = 0;
     while !reader.eof() {
         let position = reader.original_position() - body.range().start;
@@ -145,13 +170,14 @@ fn with_checks(body: &FunctionBody<'_>) -> Result<Vec<u8>> {
         if flow.unchecked.is_some_and(|count| throws || count >= MAX_UNCHECKED) {
             flow.unchecked = None;
             output.extend(&bytes[copied..position]);
+            insertions.push(output.len());
             output.extend(EMPTY_LOOP);
             copied = position;
         }
         flow.visit(&operator)?;
     }
     output.extend(&bytes[copied..]);
-    Ok(output)
+    Ok((output, insertions))
 }
 
 /// The most instructions that can have run since a call returned, without an epoch check in between. `None` if every
@@ -180,7 +206,7 @@ struct Block {
 }
 
 impl Flow {
-    fn visit(&mut self, operator: &Operator<'_>) -> Result<()> {
+    fn visit(&mut self, operator: &Operator<'_>) -> Result<(), LoadError> {
         self.unchecked = self.unchecked.map(|count| count + 1);
         match *operator {
             Operator::Call { .. } | Operator::CallIndirect { .. } | Operator::CallRef { .. } => {
@@ -199,7 +225,9 @@ impl Flow {
                 self.unchecked = entry;
                 self.blocks.push(Block { catches: try_table.catches.len(), ..Block::default() });
                 self.catches += try_table.catches.len();
-                wasmtime::ensure!(self.catches <= MAX_CATCHES, "it nests more than {MAX_CATCHES} catch clauses");
+                if self.catches > MAX_CATCHES {
+                    return Err(LoadError::TooLarge(format!("it nests more than {MAX_CATCHES} catch clauses")));
+                }
             }
             Operator::If { .. } => self.blocks.push(Block { to_else: self.unchecked, ..Block::default() }),
             Operator::Loop { .. } => {
@@ -253,7 +281,8 @@ mod tests {
     fn a_check_is_added_to_each_long_path_after_a_call() {
         let component = |body: &str| {
             let body = body.replace("WORK", &"nop ".repeat(300)).replace("X", "(i32.const 0)");
-            wat::parse_str(format!("(component (component (core module (func {body}) (func)) (core module)))")).unwrap()
+            wat::parse_str(format!("(component (component (core module (func $named {body}) (func)) (core module)))"))
+                .unwrap()
         };
         for (body, checks) in [
             ("WORK WORK", 0),

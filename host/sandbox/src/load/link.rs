@@ -9,6 +9,7 @@ use wasmtime_wasi::p2::bindings::CommandPre;
 use wasmtime_wasi_http::p2::bindings::ProxyPre;
 use wasmtime_wasi_http::p2::bindings::http::types::{IncomingRequest, ResponseOutparam};
 
+use super::capacity::PAGE;
 use super::core_program;
 use super::error::LoadError;
 use super::import_check;
@@ -22,18 +23,44 @@ use crate::bindings::ReusableJobHandlerPre;
 use crate::bindings::jobq::handler::types::{Job, JobError};
 use crate::engine::Sandbox;
 use crate::imports::preview1::PREVIEW1;
+use crate::typed::call::TypedExport;
+use crate::typed::describe::{self, Function};
+use crate::typed::exports::ExportError;
 
-/// The size of a WebAssembly memory page, in bytes.
-const PAGE: u64 = 64 << 10;
+type Link = fn(InstancePre<Host>, &str) -> wasmtime::Result<Entry>;
+
+/// How the names of the interfaces that jobq calls by default start, and how each is linked. The first match wins.
+///
+/// An HTTP handler takes precedence over `run`, because some toolchains give it an empty main function. WASI 0.3 takes
+/// precedence over 0.2 for the same reason.
+const STANDARD_EXPORTS: [(&str, Link); 6] = [
+    ("jobq:handler/async-handler@", |linked, name| async_export(linked, name, "handle").map(Entry::AsyncHandler)),
+    ("jobq:handler/handler@", handler_entry),
+    ("wasi:http/handler@0.3.", |linked, name| async_export(linked, name, "handle").map(Entry::AsyncHttp)),
+    ("wasi:http/incoming-handler@0.2.", http_entry),
+    ("wasi:cli/run@0.3.", |linked, name| async_export(linked, name, "run").map(Entry::AsyncProgram)),
+    ("wasi:cli/run@0.2.", program_entry),
+];
+
+/// Returns whether jobq calls the exported `interface` of a plugin whose job type has no `export`.
+pub(super) fn is_standard_export(interface: &str) -> bool {
+    STANDARD_EXPORTS.iter().any(|(prefix, _)| interface.starts_with(prefix))
+}
+
+impl Plugin {
+    /// Describes the functions that `export` can select, except for handlers and main functions.
+    pub fn functions(&self) -> Vec<Function> {
+        match &self.linked().entry {
+            Entry::Script(_) => Vec::new(),
+            entry => entry.component().map(|it| describe::functions(it, is_standard_export)).unwrap_or_default(),
+        }
+    }
+}
 
 impl Sandbox {
     /// Checks the imports and exports of a component and links it, without running guest code. `wasm` is the file that
     /// it was compiled from; if that has debug information, traps show source lines.
-    ///
-    /// # Errors
-    ///
-    /// Fails if it isn't a handler or program that this host can run.
-    pub fn link(
+    pub(crate) fn link(
         &self,
         component: &Component,
         wasm: &[u8],
@@ -50,7 +77,7 @@ impl Sandbox {
         options: LoadOptions,
         debug_info: Option<DebugInfo>,
     ) -> Result<Plugin, LoadError> {
-        let LoadOptions { metering, unknown_imports, .. } = options;
+        let LoadOptions { metering, unknown_imports, export, .. } = options;
         let pool = self.pool(metering)?;
         let program = core_program::carried(component, wasm)?;
         let required = match &program {
@@ -60,18 +87,11 @@ impl Sandbox {
 
         let pages = required.as_ref().and_then(|required| required.max_initial_memory_size).unwrap_or(0);
         let minimum_memory = pages.saturating_mul(PAGE);
-        let limit = self.options().max_memory as u64;
-        if minimum_memory > limit {
-            return Err(LoadError::Memory { minimum: minimum_memory, limit });
-        }
-
         let minimum_table = required.and_then(|required| required.max_initial_table_size).unwrap_or(0);
-        let limit = self.options().max_table_elements as u64;
-        if minimum_table > limit {
-            return Err(LoadError::Table { minimum: minimum_table, limit });
-        }
+        self.capacity().check(minimum_memory, minimum_table)?;
 
         let (entry, imports) = match program {
+            Some(_) if export.is_some() => return Err(ExportError::NotComponent.into()),
             Some(program) => {
                 // A core module starts with an empty placeholder directory as its root and its `/tmp`. Create the
                 // placeholder now, on the loader's thread, so that no attempt blocks on creating it.
@@ -82,7 +102,7 @@ impl Sandbox {
                 }
                 (Entry::CoreProgram(core_program::link(&pool.preview1, &program, unknown_imports)?), imports)
             }
-            None => link_component(&pool.linker, component, unknown_imports)?,
+            None => link_component(&pool.linker, component, unknown_imports, export.as_deref())?,
         };
 
         let engine = pool.engine.clone();
@@ -97,6 +117,7 @@ fn link_component(
     linker: &Linker<Host>,
     component: &Component,
     unknown_imports: UnknownImports,
+    export: Option<&str>,
 ) -> Result<(Entry, Vec<String>), LoadError> {
     let (imports, exports) = names(component);
     // This check also covers functions that the linker defines but `bounds.txt` doesn't list, such as those that a
@@ -107,37 +128,21 @@ fn link_component(
         trap_in_component(linker.to_mut(), &unknown).map_err(|error| wrong_import(&error, &imports))?;
     }
     let linked = linker.instantiate_pre(component).map_err(|error| wrong_import(&error, &imports))?;
-    Ok((entry(linked, exports)?, imports))
+    Ok((entry(linked, &exports, export)?, imports))
 }
 
-fn entry(linked: InstancePre<Host>, exports: Vec<String>) -> Result<Entry, LoadError> {
-    let find = |prefix: &str| exports.iter().find(|name| name.starts_with(prefix));
-    let wrong_type = |name: &str, error: wasmtime::Error| LoadError::WrongType {
-        what: format!("its export `{name}`"),
-        reason: error.root_cause().to_string(),
-    };
-
-    if let Some(name) = find("jobq:handler/async-handler@") {
-        return async_export(linked, name, "handle").map(Entry::AsyncHandler).map_err(|error| wrong_type(name, error));
+/// Selects the function that jobs call: the `wanted` one, or else a standard export, or else the only one.
+fn entry(linked: InstancePre<Host>, exports: &[String], wanted: Option<&str>) -> Result<Entry, LoadError> {
+    if wanted.is_none() {
+        for (prefix, link) in STANDARD_EXPORTS {
+            let Some(name) = exports.iter().find(|name| name.starts_with(prefix)) else { continue };
+            return link(linked, name).map_err(|error| LoadError::WrongType {
+                what: format!("its export `{name}`"),
+                reason: error.root_cause().to_string(),
+            });
+        }
     }
-    if let Some(name) = find("jobq:handler/handler@") {
-        return handler_entry(linked, name).map_err(|error| wrong_type(name, error));
-    }
-    // An HTTP handler takes precedence over `run`, because some toolchains give it an empty main function. WASI 0.3
-    // takes precedence over 0.2 for the same reason.
-    if let Some(name) = find("wasi:http/handler@0.3.") {
-        return async_export(linked, name, "handle").map(Entry::AsyncHttp).map_err(|error| wrong_type(name, error));
-    }
-    if let Some(name) = find("wasi:http/incoming-handler@0.2.") {
-        return http_entry(linked, name).map_err(|error| wrong_type(name, error));
-    }
-    if let Some(name) = find("wasi:cli/run@0.3.") {
-        return async_export(linked, name, "run").map(Entry::AsyncProgram).map_err(|error| wrong_type(name, error));
-    }
-    if let Some(name) = find("wasi:cli/run@0.2.") {
-        return program_entry(linked, name).map_err(|error| wrong_type(name, error));
-    }
-    Err(LoadError::OtherWorld { exports })
+    Ok(Entry::Typed(TypedExport::new(linked, wanted)?))
 }
 
 fn handler_entry(linked: InstancePre<Host>, interface: &str) -> wasmtime::Result<Entry> {

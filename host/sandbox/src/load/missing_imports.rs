@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
 use wasmparser::{Import, TypeRef};
 
 use super::options::UnknownImports;
@@ -39,10 +40,10 @@ pub(super) enum ItemKind {
 }
 
 /// The imports of a file that this host doesn't provide. Displays as a remedy, followed by the first few names.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct MissingImports {
-    /// The missing functions, grouped by module or interface.
-    names: BTreeMap<String, BTreeSet<String>>,
+    /// The first few of the missing functions, grouped by module or interface.
+    list: String,
     remedy: String,
     /// Whether the file would load if the missing functions were replaced with traps.
     can_trap: bool,
@@ -115,7 +116,7 @@ impl MissingImports {
         for import in missing {
             names.entry(shown(import.module)).or_default().insert(shown(import.name));
         }
-        Some(Self { names, remedy, can_trap })
+        Some(Self { list: list(&names), remedy, can_trap })
     }
 
     /// Describes the unknown imports of a component. Returns `None` if there are none.
@@ -139,12 +140,12 @@ impl MissingImports {
         } else {
             format!(
                 "build it to import only WASI 0.2 and 0.3, `{}`, `{}` and `jobq:handler@{CONTRACT}`, or compose it \
-                 with a component that exports the rest (`wac plug`)",
+                 with a component that exports the rest (`wac plug IN.wasm --plug PLUG.wasm -o OUT.wasm`)",
                 config::NAMES[0],
                 logging::NAMES[0]
             )
         };
-        Some(Self { names, remedy, can_trap })
+        Some(Self { list: list(&names), remedy, can_trap })
     }
 
     /// Marks the imports as those of a file that wouldn't load even if they trapped.
@@ -160,20 +161,23 @@ impl MissingImports {
 
 impl fmt::Display for MissingImports {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut groups = Vec::new();
-        for (module, names) in &self.names {
-            if names.is_empty() {
-                groups.push(format!("`{module}`"));
-            } else {
-                let names = names.iter().map(|name| format!("`{name}`")).collect();
-                groups.push(format!("{} of `{module}`", first_few(names, ", ")));
-            }
-        }
-
-        let list = first_few(groups, "; ");
-        let alternative = if self.can_trap { TRAP_REMEDY } else { "" };
-        write!(f, "{}. It imports {list}, which this host does not provide{alternative}", self.remedy)
+        let Self { list, remedy, can_trap } = self;
+        let alternative = if *can_trap { TRAP_REMEDY } else { "" };
+        write!(f, "{remedy}. It imports {list}, which this host does not provide{alternative}")
     }
+}
+
+fn list(names: &BTreeMap<String, BTreeSet<String>>) -> String {
+    let mut groups = Vec::new();
+    for (module, names) in names {
+        if names.is_empty() {
+            groups.push(format!("`{module}`"));
+        } else {
+            let names = names.iter().map(|name| format!("`{name}`")).collect();
+            groups.push(format!("{} of `{module}`", first_few(names, ", ")));
+        }
+    }
+    first_few(groups, "; ")
 }
 
 /// Joins the first [`MAX_LISTED`] items, and counts the others.
@@ -186,7 +190,7 @@ pub(super) fn first_few(mut items: Vec<String>, separator: &str) -> String {
 }
 
 /// Escapes and shortens a name for a message.
-pub(super) fn shown(name: &str) -> String {
+pub(crate) fn shown(name: &str) -> String {
     name.escape_debug().take(MAX_NAME).collect()
 }
 

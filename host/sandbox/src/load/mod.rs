@@ -1,5 +1,7 @@
 //! Turns a `.wasm` file into a checked, linked plugin.
 
+pub(crate) mod capacity;
+pub(crate) mod compile;
 pub(crate) mod componentize;
 pub(crate) mod core_program;
 pub(crate) mod error;
@@ -11,9 +13,12 @@ pub(crate) mod link;
 mod merge;
 pub(crate) mod metadata;
 pub(crate) mod missing_imports;
+pub(crate) mod names;
+pub(crate) mod offsets;
 pub(crate) mod options;
 mod overhead;
 pub(crate) mod plugin;
 mod removed_imports;
 mod sections;
 mod unknown_imports;
+mod validate;

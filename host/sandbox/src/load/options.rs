@@ -5,21 +5,25 @@ use serde::{Deserialize, Serialize};
 use crate::limits::Metering;
 use crate::script::variables::Variables;
 
-/// How a plugin is loaded. A [`Metering`] converts to options that refuse unknown imports and have no
-/// variables.
+/// How a plugin is loaded. A [`Metering`] converts to options that refuse unknown imports, and have no
+/// export or variables.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LoadOptions {
     /// The engine to compile for.
     pub metering: Metering,
     /// What happens if the plugin imports functions that jobq doesn't provide.
     pub unknown_imports: UnknownImports,
+    /// The function to call as a typed export, such as `acme:images/convert#resize`. The version or the whole interface
+    /// may be left out if only one function matches. With `None`, jobq calls the plugin's handler, HTTP handler or main
+    /// function, or else its only function.
+    pub export: Option<String>,
     /// The environment variables that a script's top-level code is evaluated for. Other plugins ignore them.
     pub variables: Variables,
 }
 
 impl From<Metering> for LoadOptions {
     fn from(metering: Metering) -> Self {
-        Self { metering, unknown_imports: UnknownImports::Refuse, variables: Variables::default() }
+        Self { metering, unknown_imports: UnknownImports::Refuse, export: None, variables: Variables::default() }
     }
 }
 

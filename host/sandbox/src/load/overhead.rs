@@ -3,6 +3,8 @@
 
 use wasmparser::{CustomSectionReader, ElementItems, ElementKind, KnownCustom, Name, Payload};
 
+use super::error::LoadError;
+
 /// The maximum number of items in passive element segments. Each takes 16 bytes.
 const MAX_PASSIVE: usize = 100_000;
 
@@ -16,7 +18,7 @@ pub(super) struct PassiveElements(usize);
 
 impl PassiveElements {
     /// Adds the passive items of one parsed section to the count. Fails once there are too many.
-    pub(super) fn count(&mut self, payload: &Payload<'_>) -> wasmtime::Result<()> {
+    pub(super) fn count(&mut self, payload: &Payload<'_>) -> Result<(), LoadError> {
         let Payload::ElementSection(segments) = payload else { return Ok(()) };
         for segment in segments.clone() {
             let segment = segment?;
@@ -28,7 +30,9 @@ impl PassiveElements {
                 self.0 += items.max(1) as usize;
             }
         }
-        wasmtime::ensure!(self.0 <= MAX_PASSIVE, "it has more than {MAX_PASSIVE} passive table elements");
+        if self.0 > MAX_PASSIVE {
+            return Err(LoadError::TooLarge(format!("it has more than {MAX_PASSIVE} passive table elements")));
+        }
         Ok(())
     }
 }

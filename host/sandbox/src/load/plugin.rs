@@ -6,7 +6,7 @@ use std::sync::{Arc, Weak};
 use tokio::sync::Semaphore;
 use wasmtime::component::Component;
 use wasmtime::component::types::ComponentItem;
-use wasmtime::{Engine, InstancePre, Store};
+use wasmtime::{Engine, GuestProfiler, InstancePre, Store};
 use wasmtime_wasi::p2::bindings::CommandPre;
 use wasmtime_wasi_http::p2::bindings::ProxyPre;
 
@@ -15,16 +15,19 @@ use super::missing_imports::{first_few, shown};
 use crate::attempt::call::{Call, Kind};
 use crate::attempt::debug_info::DebugInfo;
 use crate::attempt::outcome::{ASYNC_REMEDY, GuestReturn};
+use crate::attempt::profile::Profiler;
 use crate::attempt::request::{self, AsyncService};
 use crate::attempt::state::Host;
 use crate::attempt::tasks::{self, AsyncExport};
 use crate::bindings::ReusableJobHandlerPre;
 use crate::bindings::exports::jobq::handler::handler;
 use crate::bindings::jobq::handler::types::{Job, JobError};
+use crate::engine::ticker::TICK;
 use crate::grants::Grants;
 use crate::limits::Metering;
 use crate::script::language::Language;
 use crate::script::restore::{Note, Script};
+use crate::typed::call::TypedExport;
 
 /// The start of the name of the import by which a handler declares itself reusable.
 const REUSE_INTERFACE: &str = "jobq:handler/reuse@";
@@ -66,6 +69,7 @@ pub(crate) enum Entry {
     AsyncHandler(AsyncHandler),
     AsyncHttp(AsyncService),
     AsyncProgram(AsyncProgram),
+    Typed(TypedExport),
 }
 
 type AsyncHandler = AsyncExport<(Job,), (Result<String, JobError>,)>;
@@ -73,7 +77,7 @@ type AsyncProgram = AsyncExport<(), (Result<(), ()>,)>;
 
 impl Entry {
     /// Returns the component that is instantiated, or `None` for a core module.
-    fn component(&self) -> Option<&Component> {
+    pub(super) fn component(&self) -> Option<&Component> {
         Some(match self {
             Self::Handler(handler) => handler.instance_pre().component(),
             Self::Script(script) => script.component(),
@@ -83,6 +87,7 @@ impl Entry {
             Self::AsyncHandler(handler) => handler.component(),
             Self::AsyncHttp(handler) => handler.component(),
             Self::AsyncProgram(program) => program.component(),
+            Self::Typed(function) => function.component(),
         })
     }
 }
@@ -121,12 +126,37 @@ impl Plugin {
             Entry::Handler(_) | Entry::Script(_) | Entry::AsyncHandler(_) => Kind::Handler,
             Entry::Http(_) | Entry::AsyncHttp(_) => Kind::Http,
             Entry::Program(_) | Entry::CoreProgram(_) | Entry::AsyncProgram(_) => Kind::Program,
+            Entry::Typed(_) => Kind::Function,
         }
+    }
+
+    /// Returns the full name of the typed export that jobs call, or `None` if they call a standard export.
+    pub fn export(&self) -> Option<&str> {
+        if let Entry::Typed(function) = &self.0.entry { Some(function.name()) } else { None }
+    }
+
+    /// Starts a profile with this `name`. To record an attempt of this plugin, pass it to
+    /// [`AttemptHandle::with_profiler`](crate::AttemptHandle::with_profiler).
+    ///
+    /// Returns `None` for a script, whose profile would show only its interpreter.
+    pub fn profiler(&self, name: &str) -> Option<Profiler> {
+        let engine = self.engine();
+        let profiler = match &self.0.entry {
+            Entry::Script(_) => return None,
+            Entry::CoreProgram(program) => {
+                GuestProfiler::new(engine, name, TICK, [(name.to_owned(), program.module().clone())])
+            }
+            entry => GuestProfiler::new_component(engine, name, TICK, entry.component()?.clone(), []),
+        };
+        profiler.ok().map(Profiler::new)
     }
 
     /// Returns whether the export that jobq calls is asynchronous, so that it can wait for the functions of WASI 0.3.
     pub fn is_async(&self) -> bool {
-        matches!(self.0.entry, Entry::AsyncHandler(_) | Entry::AsyncHttp(_) | Entry::AsyncProgram(_))
+        match &self.0.entry {
+            Entry::Typed(function) => function.is_async(),
+            entry => matches!(entry, Entry::AsyncHandler(_) | Entry::AsyncHttp(_) | Entry::AsyncProgram(_)),
+        }
     }
 
     /// Returns a warning, with its remedy first, if the plugin imports functions that its export can't wait for.
@@ -143,11 +173,13 @@ impl Plugin {
     }
 
     /// Returns whether one instance can serve several attempts. This is true for a script, and for a synchronous
-    /// handler that imports `jobq:handler/reuse`.
+    /// handler or typed export that imports `jobq:handler/reuse`.
     pub fn is_reusable(&self) -> bool {
         match self.0.entry {
             Entry::Script(_) => true,
-            Entry::Handler(_) => self.imports().iter().any(|name| name.starts_with(REUSE_INTERFACE)),
+            Entry::Handler(_) | Entry::Typed(_) => {
+                !self.is_async() && self.imports().iter().any(|name| name.starts_with(REUSE_INTERFACE))
+            }
             Entry::Http(_) | Entry::Program(_) | Entry::CoreProgram(_) => false,
             Entry::AsyncHandler(_) | Entry::AsyncHttp(_) | Entry::AsyncProgram(_) => false,
         }
@@ -250,6 +282,7 @@ impl Plugin {
                 Box::pin(request::send_async(handler, store, call)).await.map(GuestReturn::Http)
             }
             Entry::AsyncProgram(program) => Box::pin(run_async(program, store)).await,
+            Entry::Typed(function) => Box::pin(function.call(store, call.payload)).await,
         }
     }
 }

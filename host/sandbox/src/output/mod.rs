@@ -74,7 +74,7 @@ impl Output {
     /// `max_result` by a trailing newline.
     pub(crate) fn new(kind: Kind, limits: &Limits, secrets: Secrets, handle: Arc<AttemptHandle>) -> Self {
         let result = match kind {
-            Kind::Handler | Kind::Http => None,
+            Kind::Handler | Kind::Http | Kind::Function => None,
             Kind::Program => {
                 Some(CollectedStdout { bytes: Vec::new(), max: limits.max_result.saturating_add(1), total: 0 })
             }

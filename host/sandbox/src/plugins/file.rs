@@ -69,10 +69,20 @@ pub enum LoadFileError {
     Script(#[from] ScriptError),
     /// The file can't be compiled.
     #[error(transparent)]
-    NotCompiled(#[from] CompileError),
+    NotCompiled(CompileError),
     /// Loading the file panicked, which is a bug in jobq or wasmtime.
     #[error("jobq panicked while loading it; please report this bug: {0}")]
     Panicked(String),
+}
+
+/// An invalid file has the same error whether or not the compiler was the first to see it.
+impl From<CompileError> for LoadFileError {
+    fn from(error: CompileError) -> Self {
+        match error {
+            CompileError::Invalid(error) => Self::Invalid(error),
+            error => Self::NotCompiled(error),
+        }
+    }
 }
 
 /// Loads one file on the calling thread. The file's extension says whether it is a script.
@@ -155,8 +165,7 @@ impl<'a> PluginFile<'a> {
     }
 
     fn link(&self, mut code: Compiled) -> Result<Version, LoadFileError> {
-        let engine = self.sandbox.engine(self.options.metering).map_err(LoadError::from)?;
-        let component = code.load(engine).map_err(|error| LoadError::from_compile(&error))?;
+        let component = code.load(self.sandbox, self.options.metering, &self.wasm)?;
         let plugin = self.sandbox.link(&component, &self.wasm, self.options.clone())?;
         let mut version = Version::new(self.digest, self.options.clone(), plugin);
         version.hold(code.into_file());

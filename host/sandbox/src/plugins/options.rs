@@ -50,6 +50,8 @@ pub struct TypeOptions {
     pub metering: Metering,
     /// What happens if the file imports functions that jobq doesn't provide.
     pub unknown_imports: UnknownImports,
+    /// The function that jobs call. See [`LoadOptions::export`].
+    pub export: Option<String>,
     /// The SHA-256 of the only version of the file that may serve. With `None`, any version that loads may.
     pub pin: Option<[u8; 32]>,
     /// The type's environment variables.
@@ -57,10 +59,10 @@ pub struct TypeOptions {
 }
 
 impl TypeOptions {
-    /// Returns options that select the file by the type's name, refuse unknown imports and have no pin or variables.
+    /// Returns options that select the file by the type's name, refuse unknown imports and have no export, pin or variables.
     pub fn new(metering: Metering) -> Self {
         let variables = Variables::default();
-        Self { file: None, metering, unknown_imports: UnknownImports::Refuse, pin: None, variables }
+        Self { file: None, metering, unknown_imports: UnknownImports::Refuse, export: None, pin: None, variables }
     }
 
     /// Returns `file` as the source of a type with these options.
@@ -70,7 +72,12 @@ impl TypeOptions {
             Some(language) => self.variables.clone().visible_to(language),
             None => Variables::default(),
         };
-        let options = LoadOptions { metering: self.metering, unknown_imports: self.unknown_imports, variables };
+        let options = LoadOptions {
+            metering: self.metering,
+            unknown_imports: self.unknown_imports,
+            export: self.export.clone(),
+            variables,
+        };
         Source { file, options, pin: self.pin }
     }
 }

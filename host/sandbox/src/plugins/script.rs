@@ -13,7 +13,7 @@ use super::version::Version;
 use crate::script::engine::ScriptEngine;
 use crate::script::load::ScriptFile;
 use crate::script::unavailable::offer_worker;
-use crate::{Language, LoadError, LoadOptions, Sandbox, ScriptError};
+use crate::{ExportError, Language, LoadOptions, Sandbox, ScriptError};
 
 /// The target of the log message which says that an engine is being compiled or unpacked.
 pub const ENGINE_LOG_TARGET: &str = module_path!();
@@ -42,6 +42,9 @@ impl ScriptLoader<'_> {
     ) -> Result<Version, ScriptError> {
         if source.trim_ascii().is_empty() {
             return Err(ScriptError::Empty);
+        }
+        if self.options.export.is_some() {
+            return Err(ScriptError::Export(ExportError::NotComponent));
         }
 
         let no_engine = |reason| ScriptError::NoEngine { language: self.language.name, reason };
@@ -81,8 +84,12 @@ impl ScriptLoader<'_> {
             }
         };
 
-        let component = code.load(self.sandbox.engine(self.options.metering)?);
-        let component = component.map_err(|error| LoadError::from_compile(&error))?;
+        let loaded = code.load(self.sandbox, self.options.metering, &[]);
+        // The engine is read again only to explain a failure.
+        let component = match loaded {
+            Ok(component) => component,
+            Err(_) => code.load(self.sandbox, self.options.metering, &self.language.read_engine()?)?,
+        };
         // Linking needs the file only for its debug information, and the engine's frames are never shown.
         let handler = self.sandbox.link(&component, &[], self.options.metering)?;
         ScriptEngine::new(self.language, handler, code.into_file())

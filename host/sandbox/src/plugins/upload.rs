@@ -121,8 +121,7 @@ impl Shared {
             return Err(LoadFileError::OverMemory { size, limit });
         }
 
-        let engine = self.sandbox.engine(options.metering).map_err(LoadError::from)?;
-        let component = compiled.load(engine).map_err(|error| LoadError::from_compile(&error))?;
+        let component = compiled.load(&self.sandbox, options.metering, code)?;
         let wasm = prepare(code, options.unknown_imports)?;
         let plugin = self.sandbox.link_with(&component, &wasm, options.clone(), None)?;
         let mut version = Version::new(digest, options.clone(), plugin);

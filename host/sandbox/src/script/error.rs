@@ -11,6 +11,9 @@ pub enum ScriptError {
     /// The file has nothing but white space.
     #[error("the file is empty")]
     Empty,
+    /// The script's job type has `export`.
+    #[error(transparent)]
+    Export(crate::ExportError),
     /// The engine found a mistake in the script. The message names the file and the line.
     #[error("{0}")]
     Invalid(String),

@@ -1,7 +1,6 @@
 //! Exceptions, GC and 64-bit memories. Attacks that use them are in the isolation tests.
 
-use jobq_sandbox::{GuestOutcome, LoadError, Metering, Sandbox, SandboxOptions, componentize};
-use wasmtime::component::Component;
+use jobq_sandbox::{GuestOutcome, Metering, Sandbox, SandboxOptions};
 
 use super::support::{MIB, Run, load};
 
@@ -59,10 +58,8 @@ async fn they_use_up_fuel() {
 #[test]
 async fn every_slot_has_a_heap_beside_its_memories() {
     let sandbox = Sandbox::new(SandboxOptions::default()).unwrap();
-    let wasm = module(&format!("{} {MAKES_GARBAGE}", "(memory 1)".repeat(4)));
-    let wasm = componentize(&wasm).unwrap();
-    let component = Component::from_binary(sandbox.engine(Metering::Time).unwrap(), &wasm).unwrap();
-    let run = Run::of(sandbox.link(&component, &wasm, Metering::Time).unwrap(), "{}");
+    let wasm = module(&format!("{} {MAKES_GARBAGE}", "(memory 1)".repeat(16)));
+    let run = Run::of(sandbox.load(&wasm, Metering::Time).unwrap(), "{}");
     for _ in 0..3 {
         assert_eq!(run.in_sandbox(&sandbox).await.outcome, GuestOutcome::Completed(String::new()));
     }
@@ -86,9 +83,7 @@ fn turning_them_off_refuses_them_by_name() {
         format!("(type (sub (func))) {}", start("")),
         format!("(table i64 1 funcref) {}", start("")),
     ] {
-        let wasm = module(&fields);
-        let compiled = Component::from_binary(sandbox.engine(Metering::Time).unwrap(), &componentize(&wasm).unwrap());
-        let error = LoadError::from_compile(&compiled.map(drop).unwrap_err());
+        let error = sandbox.load(&module(&fields), Metering::Time).unwrap_err();
         assert!(error.to_string().contains("`wasm_extensions = true`"), "{fields}: {error}");
     }
 }

@@ -179,10 +179,15 @@ fn denials(run: &Run) -> Vec<String> {
 
 #[test]
 async fn a_late_import_of_python_is_explained_without_a_grant() {
-    let operations = r#"[{"op": "stat", "path": "/python/csv.py"}, {"op": "stat", "path": "/0/csv.py"}, {"op": "fail", "path": ""}]"#;
-    let run = Run::guest("files", operations);
-    run.alone().await;
-    let lines = denials(&run);
+    let failing_with = async |error: &str| {
+        let run = Run::tool("tool", &["stderr", error, "size", "/python/csv.py"]);
+        run.alone().await;
+        let mut lines = denials(&run);
+        lines.retain(|line| line.starts_with("denied"));
+        lines
+    };
+    assert_eq!(failing_with("KeyError: 'n'").await, [""; 0]);
+    let lines = failing_with("ModuleNotFoundError: No module named 'csv'").await;
     assert!(lines.len() == 1 && lines[0].starts_with("denied /python/csv.py: Python looks for modules"), "{lines:?}");
     assert!(lines[0].ends_with("import at the top of the module, not inside functions"), "{lines:?}");
 }

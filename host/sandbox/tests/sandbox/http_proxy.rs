@@ -7,7 +7,6 @@ use jobq_sandbox::{GuestOutcome, HttpProxy, Metering, NetworkOptions, Sandbox, S
 use serde_json::{Value, json};
 use tokio::io::{AsyncWriteExt, copy_bidirectional};
 use tokio::net::TcpStream;
-use wasmtime::component::Component;
 
 use super::http_send::{network, sending};
 use super::http_tls::secure_server;
@@ -51,10 +50,7 @@ async fn responses_through(proxy: &str, requests: Value, grants: &[&str]) -> Vec
     let sandbox =
         Sandbox::new(SandboxOptions { slots: 1, max_memory: 128 * MIB, ..Default::default() }).expect("a sandbox");
     let sandbox = sandbox.with_network(NetworkOptions { proxy, ..network() });
-    let wasm = file("http_send");
-    let engine = sandbox.engine(Metering::Time).expect("an engine");
-    let component = Component::from_binary(engine, &wasm).expect("a component");
-    let plugin = sandbox.link(&component, &wasm, Metering::Time).expect("a guest");
+    let plugin = sandbox.load(&file("http_send"), Metering::Time).expect("a guest");
     let Run { call, limits, grants, handle, follow_ups, .. } = sending(requests, grants);
     let services = Services::without_steps(follow_ups);
     let report = sandbox.run(&plugin, call, &limits, &grants, handle, services).await;

@@ -48,7 +48,10 @@ fn text_is_refused() {
         refusal(b"#!/bin/sh\nexec jobq\n"),
         "this is text, not WebAssembly; it starts with \"#!/bin/sh\\nexec j\""
     );
-    assert_eq!(refusal(b"  (module)"), "convert it with `wasm-tools parse`, because it is WebAssembly in text format");
+    assert_eq!(
+        refusal(b"  (module)"),
+        "convert it with `wasm-tools parse IN.wat -o OUT.wasm`, because it is WebAssembly in text format"
+    );
 }
 
 #[test]
@@ -109,7 +112,7 @@ fn a_program_that_is_a_core_module_gets_nothing_but_preview_1() {
 fn a_program_that_is_a_core_module_has_the_limits_of_others() {
     let of = |fields: &str| refusal(&component(&format!(r#"(module {fields} (func (export "_start")))"#)));
     assert!(of("(memory 6000)").starts_with("it needs 375.0 MiB of memory to start"));
-    assert!(of(&"(memory 1)".repeat(10)).starts_with("it exceeds the limits for a handler: "));
+    assert!(of(&"(memory 1)".repeat(17)).contains("it has 17 memories"));
     assert!(of("(table 1000001 funcref)").contains("add `max_table_elements = 1000001`"));
 }
 
@@ -139,7 +142,7 @@ fn a_module_for_another_host_is_refused_with_advice() {
 fn unsupported_proposals_are_named() {
     for (fields, body, expected) in [
         ("(memory 1 1 shared)", "", "build it without shared memory"),
-        ("(tag)", "try catch_all end", "convert it with `wasm-opt"),
+        ("(tag)", "try catch_all end", "build it for standard exceptions"),
     ] {
         let message = refusal(&component(&format!(r#"(module {fields} (func (export "_start") {body}))"#)));
         assert!(message.starts_with(expected), "{message}");
@@ -147,20 +150,8 @@ fn unsupported_proposals_are_named() {
 }
 
 #[test]
-fn a_component_of_another_world_is_refused() {
-    let expected = |exports: &str| {
-        format!(
-            "build it for the world `job-handler` of wit/, or as a program with a main function. It exports {exports}, but \
-             jobq calls only a handler of `jobq:handler@0.1.x`, or a `wasi:cli` command or `wasi:http` service of \
-             WASI 0.2 or 0.3"
-        )
-    };
-    assert_eq!(refusal(&component("(component)")), expected("nothing"));
-    let adder = r#"(component
-        (core module $m (func (export "add") (param i32 i32) (result i32) (i32.const 3)))
-        (core instance $i (instantiate $m))
-        (func (export "add") (param "a" u32) (param "b" u32) (result u32) (canon lift (core func $i "add"))))"#;
-    assert_eq!(refusal(&component(adder)), expected("`add`"));
+fn a_component_without_a_function_is_refused() {
+    assert!(refusal(&component("(component)")).ends_with("It exports no function, so jobq has nothing to call"));
 }
 
 /// A program with this additional import.
@@ -292,8 +283,8 @@ fn an_initial_memory_over_every_limit_is_refused() {
 
 #[test]
 fn too_many_memories_or_table_elements_are_refused() {
-    let expected = refusal(&handler_doing(&"(memory 1)".repeat(10), ""));
-    assert!(expected.starts_with("it exceeds the limits for a handler: "), "{expected}");
+    let expected = refusal(&handler_doing(&"(memory 1)".repeat(17), ""));
+    assert!(expected.contains("it has 18 memories"), "{expected}");
     let expected = refusal(&handler_doing("(table 1000001 funcref)", ""));
     assert!(expected.starts_with("it needs a table of 1000001 elements"), "{expected}");
 }
@@ -301,8 +292,6 @@ fn too_many_memories_or_table_elements_are_refused() {
 #[test]
 fn the_invalid_guests_are_refused() {
     let of = |name: &str| refusal(&file(name));
-    let expected = of("world_other");
-    assert!(expected.starts_with("build it for the world `job-handler`"), "{expected}");
     let expected = of("wrong_type");
     assert!(expected.contains("its export `jobq:handler/handler@0.1.1` has a different type than in"), "{expected}");
     let expected = of("import_unknown");
@@ -349,4 +338,46 @@ fn a_table_can_hold_more_functions_than_wasmtime_allows_by_default() {
     let functions = "(func)".repeat(count);
     let module = format!(r#"(module {functions} (table funcref (elem {indexes})) (func (export "_start")))"#);
     load(&component(&module), Metering::Time).expect("it loads");
+}
+
+#[test]
+async fn each_limit_on_parts_is_named_and_a_component_at_the_limit_runs() {
+    for (part, what, limit) in
+        [("(memory 1)", "memories", 16), ("(table 1 funcref)", "tables", 32), ("", "core instances", 256)]
+    {
+        // The instances are nested, as in a composition.
+        let component = |count: usize| {
+            let inner = "(core instance (instantiate $part))".repeat((count - 1) / 4);
+            let outer = "(core instance (instantiate $part))".repeat((count - 1) % 4);
+            let text = format!(
+                r#"(component
+                    (core module $part {part} (func (export "f")))
+                    (component $nested (core module $part {part}) {inner})
+                    {} {outer}
+                    (core instance $main (instantiate $part))
+                    (func (export "f") (canon lift (core func $main "f"))))"#,
+                "(instance (instantiate $nested))".repeat(4)
+            );
+            wat::parse_str(text).unwrap()
+        };
+        let error = load(&component(limit + 1), Metering::Time).unwrap_err().to_string();
+        assert!(
+            error.ends_with(&format!("it has {} {what}, and a plugin can have at most {limit}", limit + 1)),
+            "{error}"
+        );
+
+        let run = super::support::Run::of(load(&component(limit), Metering::Time).unwrap(), "{}");
+        assert_eq!(run.alone().await.outcome, jobq_sandbox::GuestOutcome::Completed("null".to_owned()), "{what}");
+    }
+}
+
+#[test]
+fn a_core_module_without_its_wit_is_told_to_embed_it() {
+    for export in ["_start", "jobq:handler/handler@0.1.1#handle"] {
+        let text = format!(
+            r#"(module (import "jobq:handler/log@0.1.1" "write" (func (param i32 i32 i32))) (func (export "{export}")))"#
+        );
+        let error = load(&wat::parse_str(text).unwrap(), Metering::Time).unwrap_err().to_string();
+        assert!(error.contains("`wasm-tools component embed") && !error.contains("does not provide"), "{error}");
+    }
 }

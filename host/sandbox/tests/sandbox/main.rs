@@ -6,6 +6,7 @@
 #[macro_use]
 extern crate jobq_harness;
 
+mod allocations;
 mod commands;
 mod contract;
 mod core_programs;
@@ -28,6 +29,7 @@ mod load;
 mod memory;
 mod outcomes;
 mod output;
+mod profile;
 mod programs;
 mod secrets;
 mod server;
@@ -41,6 +43,7 @@ mod tcp_upgrade;
 mod time;
 mod tmp;
 mod traces;
+mod typed;
 mod wasi3;
 
 fn main() -> std::process::ExitCode {

@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use jobq_sandbox::{AttemptHandle, Grants, GuestOutcome, Metering, Sandbox, SandboxOptions, Services, componentize};
-use wasmtime::component::Component;
+use jobq_sandbox::{AttemptHandle, Grants, GuestOutcome, Metering, Sandbox, SandboxOptions, Services};
 
 use super::support::{MIB, TIMEOUT, Taken, call, file, generous_limits, handler_doing};
 
@@ -13,12 +12,7 @@ fn small() -> (Arc<Sandbox>, impl Fn(&[u8]) -> jobq_sandbox::Plugin) {
     );
     let load = {
         let sandbox = Arc::clone(&sandbox);
-        move |wasm: &[u8]| {
-            let engine = sandbox.engine(Metering::Time).expect("an engine");
-            let wasm = componentize(wasm).expect("a component");
-            let component = Component::from_binary(engine, &wasm).expect("it compiles");
-            sandbox.link(&component, &wasm, Metering::Time).expect("it links")
-        }
+        move |wasm: &[u8]| sandbox.load(wasm, Metering::Time).expect("it loads")
     };
     (sandbox, load)
 }

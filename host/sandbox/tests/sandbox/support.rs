@@ -9,9 +9,8 @@ use async_trait::async_trait;
 use jobq_sandbox::{
     AttemptHandle, AttemptReport, Call, Command, FollowUp, FollowUpError, FollowUps, Grants, GuestOutcome, Limits,
     Line, LoadError, MemorySteps, Metering, Owner, Plugin, Sandbox, SandboxOptions, Services, Source, Template,
-    componentize, instrument,
+    componentize,
 };
-use wasmtime::component::Component;
 use wit_component::{DecodedWasm, StringEncoding, embed_component_metadata};
 
 pub(super) const MIB: usize = 1 << 20;
@@ -81,11 +80,7 @@ pub(crate) fn module_doing(fields: &str, body: &str) -> String {
 
 /// Loads a guest as the daemon does.
 pub(super) fn load(wasm: &[u8], metering: Metering) -> Result<Plugin, LoadError> {
-    let wasm = componentize(wasm)?;
-    let engine = SANDBOX.engine(metering)?;
-    let component = instrument(&wasm).and_then(|wasm| Component::from_binary(engine, &wasm));
-    let component = component.map_err(|error| LoadError::from_compile(&error))?;
-    SANDBOX.link(&component, &wasm, metering)
+    SANDBOX.load(wasm, metering)
 }
 
 /// The built guest of this name, loaded once for all tests.

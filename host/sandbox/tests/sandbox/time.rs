@@ -52,8 +52,24 @@ async fn a_loop_in_the_allocator_is_stopped() {
 #[test]
 async fn a_guest_that_sleeps_in_the_host_is_stopped() {
     let (report, _) = Run::guest("sleep", r#"{"ms":600000}"#).timeout(LIMIT).beside_a_neighbour().await;
-    assert_timed_out(&report.outcome, "while waiting in a host call");
+    assert_timed_out(&report.outcome, "while waiting in a host call to `wasi:io/poll#");
+    assert_timed_out(&report.outcome, "`:\n  at ");
     assert!(report.duration >= LIMIT);
+}
+
+#[test]
+async fn the_timeout_of_a_core_module_names_its_call_and_its_frames() {
+    let program = r#"(module
+        (import "wasi_snapshot_preview1" "poll_oneoff" (func $poll (param i32 i32 i32 i32) (result i32)))
+        (memory (export "memory") 1)
+        (func $nap
+            (i32.store (i32.const 16) (i32.const 1))
+            (i64.store (i32.const 24) (i64.const 3600000000000))
+            (drop (call $poll (i32.const 0) (i32.const 104) (i32.const 1) (i32.const 200))))
+        (func $main (export "_start") (call $nap)))"#;
+    let plugin = load(&wat::parse_str(program).unwrap(), Metering::Time).unwrap();
+    let report = Run::of(plugin, "{}").timeout(LIMIT).alone().await;
+    assert_timed_out(&report.outcome, "while waiting in a host call to `poll_oneoff`:\n  at nap\n  at main");
 }
 
 #[test]

@@ -177,3 +177,47 @@ async fn a_name_that_expands_exponentially_is_shown_mangled() {
     let GuestOutcome::Trapped(text) = run.alone().await.outcome else { panic!("not trapped") };
     assert!(text.contains("\n  at _Z1f1AIiiiiiiiiiiiiiiiiES_IS0_S0_") && text.len() < 1000, "{text}");
 }
+
+async fn trap_of(wasm: &[u8]) -> String {
+    let outcome = Run::of(load(wasm, Metering::Time).unwrap(), "{}").alone().await.outcome;
+    if let GuestOutcome::Trapped(text) = outcome { text } else { panic!("{outcome:?}") }
+}
+
+#[test]
+async fn a_frame_without_a_name_has_its_offset_in_the_file() {
+    // Instrumenting inserts code before the load, both in its own function and in an earlier one.
+    let long = format!("(call 0) {}", "nop ".repeat(600));
+    let functions = format!(
+        r#"(memory 1) (func) (func {long}) (func (export "_start") {long} {long} (drop (i64.load32_s (i32.const -7))))"#
+    );
+    let component = format!(
+        r#"(component (core module {functions}) (core instance (instantiate 0))
+            (func (export "f") (canon lift (core func 0 "_start"))))"#
+    );
+    for text in [format!("(module {functions})"), component] {
+        let wasm = wat::parse_str(text).unwrap();
+        let load = wasm.windows(3).position(|bytes| bytes == [0x41, 0x79, 0x34]).unwrap() + 2;
+        let trap = trap_of(&wasm).await;
+        assert!(trap.ends_with(&format!("\n  at <wasm function 2> (offset {load:#x})")), "{load:#x}: {trap}");
+    }
+}
+
+#[test]
+async fn an_overflow_of_the_stack_in_linear_memory_is_told_from_a_bad_pointer() {
+    let program = |body: &str| {
+        let text = format!(
+            r#"(module (memory 1) (global $sp (mut i32) (i32.const 65536))
+                (func $recurse (export "_start") (global.set $sp (i32.sub (global.get $sp) (i32.const 4000))) {body}))"#
+        );
+        wat::parse_str(text).unwrap()
+    };
+    let overflow = trap_of(&program("(i32.store (global.get $sp) (i32.const 1)) (call $recurse)")).await;
+    assert!(overflow.contains("where the stack in linear memory overflows; recurse less"), "{overflow}");
+    let endless = trap_of(&program("(call $recurse) (nop)")).await;
+    assert!(endless.ends_with("more times\n  (only the innermost 32 frames are recorded)"), "{endless}");
+    let large =
+        trap_of(&program("(memory.fill (global.get $sp) (i32.const 0) (i32.const 4000)) (call $recurse)")).await;
+    assert!(large.contains("overflow") && large.contains("-z stack-size"), "{large}");
+    let pointer = trap_of(&program("(i32.store (i32.const 0x500000) (i32.const 1))")).await;
+    assert!(pointer.contains("out of bounds memory access at 0x500000\n"), "{pointer}");
+}

@@ -332,10 +332,11 @@ impl<'a> Invocation<'a> {
         // guest's state after a panic.
         let report = AssertUnwindSafe(running).catch_unwind().await.unwrap_or_else(|_| {
             let outcome = GuestOutcome::Trapped(HOST_PANIC.to_owned());
-            AttemptReport { outcome, duration: started.elapsed(), fuel: None, peak_memory: 0, warm: false }
+            AttemptReport::unmeasured(outcome, started.elapsed())
         });
 
         let mut receipt = Receipt::of(self.job, report.duration);
+        receipt.computed = report.computed;
         receipt.fuel = report.fuel;
         if report.peak_memory > 0 {
             receipt.peak_memory = Some(report.peak_memory);

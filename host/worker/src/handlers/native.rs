@@ -126,7 +126,7 @@ impl Handler for Native {
             () = handle.wait_for_stop() => GuestOutcome::Stopped,
         };
         running.abort();
-        AttemptReport { outcome, duration: started.elapsed(), fuel: None, peak_memory: 0, warm: false }
+        AttemptReport::unmeasured(outcome, started.elapsed())
     }
 
     fn digest(&self) -> Option<Digest> {

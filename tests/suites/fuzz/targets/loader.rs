@@ -6,7 +6,6 @@ use std::sync::LazyLock;
 
 use jobq_sandbox::{Form, LoadError, Metadata, Metering, Sandbox, SandboxOptions, componentize, instrument};
 use wasmparser::{Parser, Payload};
-use wasmtime::component::Component;
 
 static SANDBOX: LazyLock<Sandbox> =
     LazyLock::new(|| Sandbox::new(SandboxOptions { slots: 1, max_memory: 64 << 20, ..Default::default() }).unwrap());
@@ -29,15 +28,15 @@ fn has_world(file: &[u8]) -> bool {
 
 fn load(file: &[u8]) -> Result<(), LoadError> {
     let wasm = componentize(file)?;
-    let instrumented = instrument(&wasm).map_err(|error| LoadError::from_compile(&error))?;
+    let instrumented = instrument(&wasm)?;
     if wasmparser::validate(&wasm).is_ok() {
         wasmparser::validate(&instrumented).expect("instrumenting keeps a component valid");
     }
     // Compiling is far slower than the rest, and wasmtime has its own fuzzers, so only a sample is compiled and linked.
     if file.iter().fold(0, |sum, byte| sum ^ byte) < 4 {
-        let component = Component::from_binary(SANDBOX.engine(Metering::Fuel)?, &instrumented);
-        let component = component.map_err(|error| LoadError::from_compile(&error))?;
-        SANDBOX.link(&component, &wasm, Metering::Fuel)?.contract();
+        let plugin = SANDBOX.load(file, Metering::Fuel)?;
+        plugin.contract();
+        plugin.functions();
     }
     Ok(())
 }

@@ -42,7 +42,8 @@ macro_rules! wrap {
             $(linker.func_wrap_async(PREVIEW1, stringify!($function), |mut caller: Caller<'_, Host>, arguments| {
                 Box::new(async move {
                     let (mut memory, host) = parts(&mut caller)?;
-                    $function(host, &mut memory, arguments).await
+                    let call = host.begin_call(stringify!($function));
+                    call.run($function(host, &mut memory, arguments)).await?
                 })
             })?;)+
             Ok(())

@@ -49,7 +49,8 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
         |mut caller: Caller<'_, Host>, arguments: (u32, u32, u32, u32)| {
             Box::new(async move {
                 let (mut memory, host) = parts(&mut caller)?;
-                errno(poll::poll_oneoff(host, &mut memory, arguments).await)
+                let call = host.begin_call("poll_oneoff");
+                errno(call.run(poll::poll_oneoff(host, &mut memory, arguments)).await?)
             })
         },
     )?;

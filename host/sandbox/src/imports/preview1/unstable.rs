@@ -32,7 +32,8 @@ pub(super) fn add_to_linker(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
     linker.func_wrap_async(UNSTABLE, "poll_oneoff", |mut caller: Caller<'_, Host>, arguments| {
         Box::new(async move {
             let (mut memory, host) = parts(&mut caller)?;
-            errno(poll_oneoff(host, &mut memory, arguments).await)
+            let call = host.begin_call("poll_oneoff");
+            errno(call.run(poll_oneoff(host, &mut memory, arguments)).await?)
         })
     })?;
     Ok(())

@@ -24,7 +24,8 @@ use crate::imports::network::{Protocol, TlsFailure, TrustedRoots};
 
 impl tls::Host for crate::attempt::state::Host {
     async fn start(&mut self, ends: tls::Connection, options: Options) -> wasmtime::Result<Result<(), TlsError>> {
-        Ok(self.sockets().start_tls(&ends, options).await)
+        let call = self.begin_call("jobq:handler/tls#start");
+        call.run(self.sockets().start_tls(&ends, options)).await
     }
 
     async fn system_roots(&mut self) -> wasmtime::Result<Result<Vec<Vec<u8>>, String>> {

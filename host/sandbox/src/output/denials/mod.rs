@@ -27,6 +27,9 @@ const MAX_LINES: usize = 10;
 /// A path in the log is truncated to this many bytes.
 const MAX_PATH: usize = 200;
 
+/// How Python says that it can't find a module, or the module of a codec.
+const PYTHON_IMPORT_ERRORS: [&str; 2] = ["No module named", "unknown encoding"];
+
 /// The file operations and follow-up jobs that one attempt was denied, which are logged when it ends. Denied network
 /// requests aren't kept here, because they are logged as they occur.
 #[derive(Default)]
@@ -134,9 +137,9 @@ impl Denials {
         if cut > 0 { format!("{path}…") } else { path }
     }
 
-    /// Writes the denials to the attempt's log. If the attempt `failed`, a missing Python module may be the cause, so
-    /// that is explained too.
-    pub(crate) fn log(&self, job_type: &str, failed: bool, output: &Output) {
+    /// Writes the denials to the attempt's log. If the attempt's `error` is about a missing Python module, that
+    /// is explained too.
+    pub(crate) fn log(&self, job_type: &str, error: &str, output: &Output) {
         let table = table_of(job_type);
         for FileDenial { operation, reason } in self.changes.iter().chain(&self.reads) {
             let why = if self.is_deployed && reason.needs_a_directory() {
@@ -152,7 +155,10 @@ impl Denials {
         if self.has_more {
             output.deny(format!("denied more than is listed here: the log keeps {MAX_LINES} denials of each kind"));
         }
-        if failed && let Some(path) = &self.python_module {
+        // The path alone proves nothing, because Python also looks for modules to print any traceback.
+        if let Some(path) = &self.python_module
+            && PYTHON_IMPORT_ERRORS.iter().any(|words| error.contains(words))
+        {
             output.warn(format!(
                 "denied {path}: Python looks for modules there, but those files only exist while the component is \
                  built; import at the top of the module, not inside functions"

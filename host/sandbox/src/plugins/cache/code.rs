@@ -9,6 +9,7 @@ use wasmtime::component::Component;
 
 use super::key::{CacheKey, TAG_LEN};
 use crate::sys;
+use crate::{LoadError, Metering, Sandbox};
 
 /// The version of an entry's layout and tag. It is part of the file name, so that an entry in another format is left to
 /// eviction instead of being reported as damaged.
@@ -68,9 +69,14 @@ impl Compiled {
     ///
     /// # Errors
     ///
-    /// Fails if `engine` can't run the code.
-    pub(crate) fn load(&mut self, engine: &Engine) -> wasmtime::Result<Component> {
-        self.load_mapped(engine).or_else(|_| self.load_copied(engine))
+    /// Fails if the sandbox can't run the code. `wasm`, which it was compiled from, is then searched for the reason,
+    /// because cached code may have been checked against higher limits.
+    pub(crate) fn load(&mut self, sandbox: &Sandbox, metering: Metering, wasm: &[u8]) -> Result<Component, LoadError> {
+        let engine = sandbox.engine(metering)?;
+        self.load_mapped(engine).or_else(|_| self.load_copied(engine)).or_else(|error| {
+            sandbox.capacity().check_initial_sizes(wasm)?;
+            Err(LoadError::from_wasmtime(error))
+        })
     }
 
     /// Maps the open file itself, because by now its name may belong to a file that wasn't checked.

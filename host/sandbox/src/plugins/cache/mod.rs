@@ -249,7 +249,7 @@ mod tests {
         ours.put("a", compiled(&engine));
         ours.put("b", compiled(&engine));
         theirs.put("a", compiled(&engine));
-        ours.get("a").unwrap().load(&engine).unwrap();
+        ours.get("a").unwrap().load_mapped(&engine).unwrap();
 
         let path = path_of(&ours, "a");
         let authentic = fs::read(&path).unwrap();
@@ -284,7 +284,7 @@ mod tests {
         let max_bytes = compiled(&engine).entry_len().unwrap();
         let cache = Cache::open(&CacheOptions { max_bytes, ..options(dir.path(), "key") });
         let first = cache.put("first", compiled(&engine));
-        cache.put("second", compiled(&engine)).load(&engine).unwrap();
+        cache.put("second", compiled(&engine)).load_mapped(&engine).unwrap();
         assert!(path_of(&cache, "first").exists() && !path_of(&cache, "second").exists());
 
         // Closing the file wouldn't release its lock while a process that another test has forked shares it.
@@ -298,7 +298,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let engine = Engine::default();
         let cache = Cache::open(&CacheOptions::new(dir.path(), None));
-        cache.put("a", compiled(&engine)).load(&engine).unwrap();
+        cache.put("a", compiled(&engine)).load_mapped(&engine).unwrap();
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
         assert!(cache.problem().unwrap().contains("set XDG_STATE_HOME"), "{cache:?}");
     }

@@ -6,19 +6,16 @@ use std::os::fd::AsFd;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use rustix::io::Errno;
 use rustix::process::{Resource, Rlimit, Signal, getpid, kill_process, setrlimit};
 use wasmtime::CacheStore;
 
 use super::budget::Budget;
 use super::precompiled::Precompiled;
 use super::request::{CompileRequest, MAX_REQUEST, REFUSED, Refusal, Task};
-use crate::load::componentize::componentize_with;
-use crate::load::import_check::check_before_compiling;
-use crate::load::instrument::precompile;
+use crate::load::compile::{Rules, precompile};
 use crate::plugins::cache::code::Compiled;
 use crate::plugins::cache::function_store::{FunctionStore, Functions};
-use crate::{CodeSettings, UnknownImports, sys};
+use crate::{CodeSettings, LoadError, sys};
 
 /// Seconds between SIGXCPU and SIGKILL, once the CPU time is used up.
 const BEFORE_KILL: u64 = 5;
@@ -41,13 +38,13 @@ pub fn compile_as_child(precompiled: Precompiled) -> io::Result<ExitCode> {
     let mut output = File::from(io::stdout().as_fd().try_clone_to_owned()?);
     let CompileRequest { settings, budget, task, .. } = request;
     match task {
-        Task::Compile { len, unknown_imports, is_of_tenant, functions } => {
+        Task::Compile { len, rules, functions } => {
             let mut component = vec![0; usize::try_from(len).map_err(io::Error::other)?];
             input.read_exact(&mut component)?;
             end_with_parent(input)?;
             let code = match precompiled.code(&component, &settings)? {
                 Some(code) => Ok(code),
-                None => compile(&component, &settings, unknown_imports, is_of_tenant, functions, budget),
+                None => compile(&component, &settings, &rules, functions, budget),
             };
             match code {
                 Ok(code) => output.write_all(&code)?,
@@ -68,19 +65,16 @@ pub fn compile_as_child(precompiled: Precompiled) -> io::Result<ExitCode> {
 fn compile(
     wasm: &[u8],
     settings: &CodeSettings,
-    unknown_imports: UnknownImports,
-    is_of_tenant: bool,
+    rules: &Rules,
     functions: Option<Functions>,
     budget: Budget,
 ) -> Result<Vec<u8>, Refusal> {
-    let component = componentize_with(wasm, unknown_imports).map_err(unloadable)?;
     let functions = functions.and_then(|functions| FunctionStore::open(functions).ok()).map(Arc::new);
     let store = functions.clone().map(|functions| functions as Arc<dyn CacheStore>);
-    let engine = settings.compiler(store).map_err(|error| refusal(&error))?;
-    check_before_compiling(&engine, &component, unknown_imports).map_err(unloadable)?;
+    let engine = settings.compiler(store).map_err(refusal)?;
 
-    let code = precompile(&engine, &component, is_of_tenant).map_err(|error| refusal(&error))?;
-    budget.check_code(code.len() as u64).map_err(unloadable)?;
+    let code = precompile(&engine, wasm, rules).map_err(Refusal::Invalid)?;
+    budget.check_code(code.len() as u64).map_err(over_budget)?;
     if let Some(functions) = functions {
         // Failing to store the functions only slows down the next compilation.
         _ = functions.finish();
@@ -90,18 +84,16 @@ fn compile(
 
 /// Loads `code` as the daemon would, and returns the bytes of memory that this takes. Refuses it if they are too many.
 fn measure(code: &Compiled, settings: &CodeSettings, budget: Budget) -> Result<u64, Refusal> {
-    let engine = settings.compiler(None).map_err(|error| refusal(&error))?;
+    let engine = settings.compiler(None).map_err(refusal)?;
     let before = sys::private_memory();
-    let loaded = code.load_mapped(&engine);
+    let loaded = code.load_mapped(&engine).map_err(LoadError::from_wasmtime);
     let after = sys::private_memory();
     // Other errors are left to the daemon, which can explain them, or may succeed by copying the code.
-    if let Err(error) = &loaded
-        && is_out_of_memory(error)
-    {
-        return Err(Refusal::OutOfMemory);
+    if matches!(loaded, Err(LoadError::HostOutOfMemory)) {
+        return Err(Refusal::Invalid(LoadError::HostOutOfMemory));
     }
     let heap = after.saturating_sub(before);
-    budget.check_memory(heap).map_err(unloadable)?;
+    budget.check_memory(heap).map_err(over_budget)?;
     Ok(heap)
 }
 
@@ -131,20 +123,10 @@ fn end_with_parent(mut input: impl Read + Send + 'static) -> io::Result<()> {
     std::thread::Builder::new().name("parent".into()).stack_size(64 << 10).spawn(wait).map(drop)
 }
 
-fn unloadable(reason: impl std::error::Error) -> Refusal {
-    Refusal::Unloadable(reason.to_string())
+fn over_budget(reason: impl std::error::Error) -> Refusal {
+    Refusal::OverBudget(reason.to_string())
 }
 
-fn refusal(error: &wasmtime::Error) -> Refusal {
-    if is_out_of_memory(error) {
-        return Refusal::OutOfMemory;
-    }
-    Refusal::Invalid { text: format!("{error:#}"), root_cause: error.root_cause().to_string() }
-}
-
-fn is_out_of_memory(error: &wasmtime::Error) -> bool {
-    let is_reported = error.is::<wasmtime::OutOfMemory>();
-    let is_errno = error.downcast_ref::<Errno>() == Some(&Errno::NOMEM);
-    let is_io = error.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::OutOfMemory);
-    is_reported || is_errno || is_io
+fn refusal(error: wasmtime::Error) -> Refusal {
+    Refusal::Invalid(LoadError::from_wasmtime(error))
 }

@@ -23,9 +23,7 @@ use self::request::{CompileLimits, CompileRequest, REFUSED, Refusal, Task};
 use self::stop::Stop;
 use super::cache::Cache;
 use super::cache::code::Compiled;
-use crate::load::componentize::componentize_with;
-use crate::load::import_check::check_before_compiling;
-use crate::load::instrument::precompile;
+use crate::load::compile::precompile;
 use crate::{LoadError, LoadOptions, Sandbox};
 
 /// The maximum number of bytes of a compiler process's stderr to include in an error.
@@ -50,10 +48,9 @@ pub enum CompileError {
     /// The component isn't valid.
     #[error(transparent)]
     Invalid(#[from] LoadError),
-    /// The child process found that the file can't be loaded, for example because of its imports or the size of its
-    /// code.
+    /// The compiled code is too large, or loading it takes too much memory.
     #[error("{0}")]
-    Unloadable(String),
+    OverBudget(String),
     /// Compiling needs more than this many bytes of memory.
     #[error(
         "compiling it needs more than {} of memory, which is the compiler's limit; add `compiler_memory = \"{}MiB\"` \
@@ -190,10 +187,7 @@ impl Compiler {
 
 fn compile_in_process(compilation: &Compilation<'_>, sandbox: &Sandbox, mut output: &File) -> Result<(), CompileError> {
     let engine = sandbox.engine(compilation.options.metering).map_err(LoadError::from)?;
-    let component = componentize_with(compilation.wasm, compilation.options.unknown_imports)?;
-    check_before_compiling(engine, &component, compilation.options.unknown_imports)?;
-    let code =
-        precompile(engine, &component, compilation.is_of_tenant).map_err(|error| LoadError::from_compile(&error))?;
+    let code = precompile(engine, compilation.wasm, &sandbox.rules(compilation.options, compilation.is_of_tenant))?;
     Ok(output.write_all(&code)?)
 }
 
@@ -207,7 +201,8 @@ impl Program {
         cache: &Cache,
         output: &File,
     ) -> Result<u64, CompileError> {
-        let LoadOptions { metering, unknown_imports, .. } = *compilation.options;
+        let metering = compilation.options.metering;
+        let rules = sandbox.rules(compilation.options, compilation.is_of_tenant);
         let len = compilation.wasm.len() as u64;
         let mut functions = None;
         if len >= MIN_COMPONENT_BYTES {
@@ -218,7 +213,7 @@ impl Program {
             settings: sandbox.code_settings(metering).map_err(LoadError::from)?.clone(),
             limits: CompileLimits { cpu_time: self.limits.cpu_time.min(compilation.max_cpu_time), ..self.limits },
             budget: Budget::new(len, self.limits.memory),
-            task: Task::Compile { len, unknown_imports, is_of_tenant: compilation.is_of_tenant, functions },
+            task: Task::Compile { len, rules, functions },
         };
         self.run(&compile, compilation.wasm, output, compilation.stop)?;
         let measure = CompileRequest { task: Task::Measure, ..compile };
@@ -297,9 +292,9 @@ fn read_start(mut from: impl Read) -> io::Result<String> {
 fn refused(mut output: &File, limits: &CompileLimits) -> io::Result<CompileError> {
     output.rewind()?;
     Ok(match serde_json::from_reader(io::BufReader::new(output))? {
-        Refusal::OutOfMemory => CompileError::OutOfMemory(limits.memory),
-        Refusal::Unloadable(reason) => CompileError::Unloadable(reason),
-        Refusal::Invalid { text, root_cause } => LoadError::from_compile_text(&text, root_cause).into(),
+        Refusal::Invalid(LoadError::HostOutOfMemory) => CompileError::OutOfMemory(limits.memory),
+        Refusal::Invalid(error) => error.into(),
+        Refusal::OverBudget(reason) => CompileError::OverBudget(reason),
     })
 }
 

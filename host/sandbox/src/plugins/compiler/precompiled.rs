@@ -9,9 +9,10 @@ use brotli_decompressor::Decompressor;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use crate::load::instrument::precompile;
+use crate::load::capacity::Capacity;
+use crate::load::compile::{Rules, precompile};
 use crate::script::language::LANGUAGES;
-use crate::{CodeSettings, componentize};
+use crate::{CodeSettings, UnknownImports};
 
 /// The settings of a job type with the default limits. With any others, the engine is compiled as usual.
 const DEFAULT_SETTINGS: CodeSettings =
@@ -40,10 +41,16 @@ impl Precompiled {
     /// Fails if an engine is missing, or this program can't compile for `target`.
     pub fn create_archive(target: &str) -> wasmtime::Result<Vec<u8>> {
         let compiler = DEFAULT_SETTINGS.baseline_compiler(target)?;
+        let rules = Rules {
+            unknown_imports: UnknownImports::Refuse,
+            export: None,
+            is_of_tenant: false,
+            capacity: Capacity::UNLIMITED,
+        };
         let mut compiled = Vec::new();
         for language in &LANGUAGES {
             let component = language.read_engine()?;
-            let code = precompile(&compiler, &componentize(&component)?, false)?;
+            let code = precompile(&compiler, &component, &rules)?;
             compiled.push((component, code));
         }
         Ok(archive(&compiled)?)

@@ -9,8 +9,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::budget::Budget;
+use crate::load::compile::Rules;
 use crate::plugins::cache::function_store::Functions;
-use crate::{CodeSettings, UnknownImports};
+use crate::{CodeSettings, LoadError};
 
 /// The exit status of a compiler process that has written a [`Refusal`] to stdout.
 pub(crate) const REFUSED: u8 = 5;
@@ -49,8 +50,7 @@ pub(crate) enum Task {
     Compile {
         /// The size of the component in bytes.
         len: u64,
-        unknown_imports: UnknownImports,
-        is_of_tenant: bool,
+        rules: Rules,
         /// The functions of earlier compilations. `None` if the component is small or there is no cache.
         functions: Option<Functions>,
     },
@@ -63,11 +63,7 @@ pub(crate) enum Task {
 /// Why a component can't be compiled.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Refusal {
-    OutOfMemory,
-    /// The file is valid, but can't be loaded for this reason.
-    Unloadable(String),
-    Invalid {
-        text: String,
-        root_cause: String,
-    },
+    /// Its compiled code would cost too much, for this reason.
+    OverBudget(String),
+    Invalid(LoadError),
 }

@@ -32,7 +32,8 @@ const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
 impl HttpHost for Host {
     async fn send(&mut self, request: Request) -> wasmtime::Result<Result<Response, HttpError>> {
         let end = end(&request, self.attempt.http.latest());
-        let sent = timeout_at(end.into(), send(&mut self.attempt.http, request)).await;
+        let call = self.begin_call("jobq:handler/http#send");
+        let sent = call.run(timeout_at(end.into(), send(&mut self.attempt.http, request))).await?;
         self.attempt.http.on_response();
         Ok(sent.unwrap_or(Err(HttpError::TimedOut)))
     }

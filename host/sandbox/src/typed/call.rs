@@ -1,0 +1,235 @@
+//! Calls a typed export with a job's payload, and turns its return value into what a handler would have returned.
+
+use std::mem::take;
+use std::sync::Arc;
+
+use bytesize::ByteSize;
+use wasmtime::Store;
+use wasmtime::component::{Component, ComponentExportIndex, Func, InstancePre, Val};
+
+use super::arguments::{Arguments, PayloadError, arguments};
+use super::exports::{ExportError, select, with_exports};
+use super::footprint::{MAX_OVERHEAD_WITHOUT_FLAGS, counted_size, overhead};
+use super::json::to_json;
+use super::signature::{Signature, Type};
+use crate::attempt::outcome::GuestReturn;
+use crate::attempt::state::{Attempt, CopyLimit, Host};
+use crate::attempt::tasks;
+use crate::bindings::jobq::handler::types::{DelayedRetry, JobError};
+use crate::limits::memory::ValuesExceedMemory;
+use crate::services::steps::Refusal;
+
+/// The most bytes of payload that are converted on the attempt's own thread.
+const MAX_INLINE_PAYLOAD: usize = 16 << 10;
+
+/// wasmtime copies the arguments of a call, so the host holds them twice.
+const COPIES: usize = 2;
+
+/// A function of a linked component that is called with dynamic values.
+pub(crate) struct TypedExport {
+    linked: InstancePre<Host>,
+    name: String,
+    index: ComponentExportIndex,
+    signature: Arc<Signature>,
+    /// See [`overhead`].
+    result_overhead: usize,
+}
+
+impl TypedExport {
+    /// Selects the function that `wanted` names, or else the component's only one.
+    pub(crate) fn new(linked: InstancePre<Host>, wanted: Option<&str>) -> Result<Self, ExportError> {
+        let component = linked.component().clone();
+        with_exports(&component, |functions| {
+            let (function, signature) = select(functions, wanted)?;
+            let interface = function.interface.and_then(|name| component.get_export_index(None, name));
+            let index = component.get_export_index(interface.as_ref(), function.name).ok_or(ExportError::NoFunction)?;
+            let result_overhead = signature.result.as_ref().map_or(1, overhead);
+            Ok(Self { linked, name: function.full_name(), index, signature: Arc::new(signature), result_overhead })
+        })
+    }
+
+    pub(crate) fn component(&self) -> &Component {
+        self.linked.component()
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        &self.name
+    }
+
+    pub(crate) fn is_async(&self) -> bool {
+        self.signature.is_async
+    }
+
+    /// Converts the payload, and then runs the guest. Leaves the function in the store for a later attempt.
+    pub(crate) async fn call(&self, store: &mut Store<Host>, payload: String) -> wasmtime::Result<GuestReturn> {
+        let room = store.data().memory.room();
+        let Arguments { values, size } = match self.convert(payload, room / COPIES).await? {
+            Ok(arguments) => arguments,
+            Err(PayloadError::TooLarge) => return Err(ValuesExceedMemory::Arguments.into()),
+            Err(PayloadError::Mismatch { path, problem }) => {
+                let message = store.data().attempt.output.secrets().redact(format!("`payload{path}` {problem}"));
+                return Ok(GuestReturn::Refused(Refusal::Fatal(message)));
+            }
+        };
+        store.data_mut().memory.set_argument_bytes(size * COPIES);
+
+        let function = self.instantiate(store).await?;
+        store.data_mut().copy_limit = self.copy_limit(store.data().copy_limit.usual);
+        let returned = if self.is_async() {
+            self.call_async(store, function, values).await?
+        } else {
+            self.call_sync(store, function, values).await?
+        };
+
+        let host = store.data_mut();
+        host.memory.set_argument_bytes(0);
+        host.function = Some(function);
+        Ok(returned)
+    }
+
+    async fn convert(&self, payload: String, max_size: usize) -> wasmtime::Result<Result<Arguments, PayloadError>> {
+        let is_small = payload.len() <= MAX_INLINE_PAYLOAD;
+        let signature = Arc::clone(&self.signature);
+        let convert = move || arguments(&payload, &signature.parameters, max_size);
+        Ok(if is_small { convert() } else { tokio::task::spawn_blocking(convert).await? })
+    }
+
+    async fn instantiate(&self, store: &mut Store<Host>) -> wasmtime::Result<Func> {
+        if let Some(warm) = store.data_mut().function.take() {
+            return Ok(warm);
+        }
+        let instance = self.linked.instantiate_async(&mut *store).await?;
+        instance.get_func(store, self.index).ok_or_else(|| wasmtime::format_err!("`{}` is not a function", self.name))
+    }
+
+    /// A synchronous function's result is copied after it has returned. An asynchronous one passes its result to a host
+    /// call, which can't be told from other calls.
+    fn copy_limit(&self, usual: usize) -> CopyLimit {
+        let call_overhead = self.is_async().then_some(MAX_OVERHEAD_WITHOUT_FLAGS);
+        CopyLimit { usual, result_overhead: Some(self.result_overhead), call_overhead }
+    }
+
+    async fn call_sync(
+        &self,
+        store: &mut Store<Host>,
+        function: Func,
+        values: Vec<Val>,
+    ) -> wasmtime::Result<GuestReturn> {
+        let mut results = empty_results(&self.signature);
+        function.call_async(&mut *store, &values, &mut results).await?;
+        finish(store.data_mut(), results, &self.signature, self.result_overhead)
+    }
+
+    async fn call_async(
+        &self,
+        store: &mut Store<Host>,
+        function: Func,
+        values: Vec<Val>,
+    ) -> wasmtime::Result<GuestReturn> {
+        let signature = Arc::clone(&self.signature);
+        let overhead = self.result_overhead;
+        let refused = tasks::run(store, move |accessor| {
+            Box::pin(async move {
+                let mut results = empty_results(&signature);
+                function.call_concurrent(accessor, &values, &mut results).await?;
+                accessor.with(|mut store| {
+                    let host = store.get();
+                    match finish(host, results, &signature, overhead)? {
+                        // It counts even if other tasks run into the time limit.
+                        GuestReturn::Handler(returned) => host.attempt.returned = Some(returned),
+                        refused => return Ok(Some(refused)),
+                    }
+                    Ok(None)
+                })
+            })
+        })
+        .await?;
+        let returned = store.data_mut().attempt.returned.take().map(GuestReturn::Handler);
+        Ok(refused.or(returned).unwrap_or_else(null))
+    }
+}
+
+/// Returns a placeholder for the function's return value, if it has one.
+fn empty_results(signature: &Signature) -> Vec<Val> {
+    signature.result.iter().map(|_| Val::Bool(false)).collect()
+}
+
+/// Counts the memory that the return value takes, and converts it.
+fn finish(
+    host: &mut Host,
+    mut results: Vec<Val>,
+    signature: &Signature,
+    overhead: usize,
+) -> wasmtime::Result<GuestReturn> {
+    let Some((value, ty)) = results.pop().zip(signature.result.as_ref()) else { return Ok(null()) };
+    host.memory.count_result(counted_size(&value) * overhead)?;
+
+    let attempt = &host.attempt;
+    Ok(match (value, ty) {
+        (Val::Result(Ok(value)), Type::Result(cases)) => match value.zip(cases["ok"].as_ref()) {
+            Some((value, ty)) => result(&value, ty, attempt),
+            None => null(),
+        },
+        (Val::Result(Err(error)), Type::Result(cases)) => match error.zip(cases["err"].as_ref()) {
+            Some((error, ty)) => failure(*error, ty, attempt),
+            None => retry("the function returned `err`".to_owned()),
+        },
+        (value, ty) => result(&value, ty, attempt),
+    })
+}
+
+fn null() -> GuestReturn {
+    GuestReturn::Handler(Ok("null".to_owned()))
+}
+
+fn retry(message: String) -> GuestReturn {
+    GuestReturn::Handler(Err(JobError::Retry(message)))
+}
+
+/// A result that is too large is fatal, because every retry would repeat the job's work and then fail in the same way.
+fn result(value: &Val, ty: &Type, attempt: &Attempt) -> GuestReturn {
+    match json(value, ty, attempt, "the result") {
+        Ok(json) => GuestReturn::Handler(Ok(json)),
+        Err(too_large) => GuestReturn::Refused(Refusal::Fatal(too_large)),
+    }
+}
+
+fn failure(mut error: Val, ty: &Type, attempt: &Attempt) -> GuestReturn {
+    if ty.is_job_error()
+        && let Some(error) = take_job_error(&mut error)
+    {
+        return GuestReturn::Handler(Err(error));
+    }
+    if let Val::String(message) = error {
+        return retry(message);
+    }
+    match json(&error, ty, attempt, "the function's error") {
+        Ok(json) => retry(json),
+        Err(too_large) => GuestReturn::Refused(Refusal::Failed(too_large)),
+    }
+}
+
+/// Moves the message instead of copying it, because it can be as large as the guest's free memory.
+fn take_job_error(error: &mut Val) -> Option<JobError> {
+    let Val::Variant(case, Some(payload)) = error else { return None };
+    match (case.as_str(), &mut **payload) {
+        ("retry", Val::String(message)) => Some(JobError::Retry(take(message))),
+        ("fatal", Val::String(message)) => Some(JobError::Fatal(take(message))),
+        ("snooze", Val::U64(millis)) => Some(JobError::Snooze(*millis)),
+        ("retry-after", Val::Record(fields)) => match &mut fields[..] {
+            [(_, Val::String(message)), (_, Val::U64(after_ms))]
+            | [(_, Val::U64(after_ms)), (_, Val::String(message))] => {
+                Some(JobError::RetryAfter(DelayedRetry { message: take(message), after_ms: *after_ms }))
+            }
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// Returns `value` as JSON, or an error which says that `what` is too large.
+fn json(value: &Val, ty: &Type, attempt: &Attempt, what: &str) -> Result<String, String> {
+    let max_len = attempt.limits.max_result;
+    to_json(value, ty, attempt.output.secrets(), max_len)
+        .ok_or_else(|| format!("as JSON, {what} is larger than `max_result` allows ({})", ByteSize::b(max_len as u64)))
+}
