@@ -20,5 +20,5 @@ pub use self::deployments::error::DeployError;
 pub use self::deployments::language::CodeLanguage;
 pub use self::deployments::loader::Loader;
 pub use self::deployments::secret_keys::{SecretKeyError, SecretKeys};
-pub use self::deployments::type_options::{settings_of, with_deployments};
+pub use self::deployments::type_options::{DeployedOptions, settings_of, with_deployments};
 pub use self::tenants::{TenantAdmin, TenantError};

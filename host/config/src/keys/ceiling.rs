@@ -9,7 +9,7 @@ use crate::section::Section;
 pub const CEILING_KEYS: &[&str] = &["max_types", "max_schedules", "max_pending", "max_code"];
 
 /// The keys of `[jobs.NAME]` that only make sense for a single type.
-const FOR_ONE_TYPE: &[&str] = &["handler", "plugin", "digest", "args", "stdin", "stdout", "fatal_exit_codes"];
+const FOR_ONE_TYPE: &[&str] = &["handler", "plugin", "export", "digest", "args", "stdin", "stdout", "fatal_exit_codes"];
 
 /// The grants that a deployment would be able to read.
 const NEVER_INHERITED: &[&str] = &["env", "dirs", "secrets", "grants"];

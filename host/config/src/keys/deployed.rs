@@ -29,6 +29,8 @@ pub struct DeployedSettings {
     pub options: JobTypeOptions,
     /// What happens if its code imports functions that jobq doesn't provide.
     pub unknown_imports: UnknownImports,
+    /// The typed export that its jobs call.
+    pub export: Option<String>,
     /// The first key that only the operator may set.
     pub reserved_key: Option<&'static str>,
     /// A message for each invalid key. Such a key keeps its default.
@@ -48,8 +50,14 @@ impl DeployedSettings {
     ) -> Self {
         let mut reserved = RESERVED.iter().chain(ceiling::CEILING_KEYS).copied();
         let reserved_key = reserved.find(|key| settings.contains_key(*key));
-        let mut read =
-            Self { options: defaults, unknown_imports, reserved_key, problems: Vec::new(), conflicts: Vec::new() };
+        let mut read = Self {
+            options: defaults,
+            unknown_imports,
+            export: None,
+            reserved_key,
+            problems: Vec::new(),
+            conflicts: Vec::new(),
+        };
         if reserved_key.is_some() {
             return read;
         }
@@ -88,6 +96,7 @@ impl DeployedSettings {
         section.key("concurrency", jobs::type_concurrency().map(Some), &mut options.concurrency);
         section.key("start_within", jobs::start_within().map(Some), &mut options.start_within);
         section.key("unknown_imports", jobs::unknown_imports(), &mut self.unknown_imports);
+        section.key("export", jobs::export().map(Some), &mut self.export);
         section.key("read_results", grants::job_types(), &mut options.read_results);
         grants::read_deployed(section, &mut options.grants);
         options.queue_limits = limits::read(section, options.queue_limits);

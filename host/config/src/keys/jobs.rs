@@ -31,7 +31,8 @@ const UNKNOWN_IMPORTS: &[(&str, UnknownImports)] =
     &[("refuse", UnknownImports::Refuse), ("trap", UnknownImports::Trap)];
 
 /// The keys that describe a plugin file, and are therefore refused with `handler = "external"`.
-const FOR_PLUGINS: &[&str] = &["plugin", "digest", "unknown_imports", "args", "stdin", "stdout", "fatal_exit_codes"];
+const FOR_PLUGINS: &[&str] =
+    &["plugin", "export", "digest", "unknown_imports", "args", "stdin", "stdout", "fatal_exit_codes"];
 
 /// The limits and grants that only the sandbox enforces. An external type may keep them, so that moving it in or out of
 /// the sandbox takes one line.
@@ -108,6 +109,7 @@ impl Jobs {
         let mut section = Section::open(subtable_path("jobs", &entry.key), Some(&table), findings);
         let is_external = section.optional("handler", kind::word(HANDLERS)).unwrap_or(false);
         let file = section.optional("plugin", plugin());
+        let export = section.optional("export", export());
         let mut concurrency = section.optional("concurrency", type_concurrency());
         let start_within = section.optional("start_within", start_within());
         let queue_limits = limits::read(&mut section, TypeLimits::default());
@@ -149,7 +151,7 @@ impl Jobs {
 
         self.secrets.extend(secrets);
         self.secrets.extend(headers);
-        let source = TypeOptions { file, metering: options.limits.metering(), unknown_imports, pin, variables };
+        let source = TypeOptions { file, metering: options.limits.metering(), unknown_imports, export, pin, variables };
         if let Ok(job_type) = JobType::parse(pattern.as_str()) {
             if !is_external {
                 self.sources.insert(entry.key.clone(), source);
@@ -204,6 +206,19 @@ fn plugin<'k>() -> Kind<'k, String> {
 }
 
 /// The SHA-256 of a plugin file.
+pub(super) fn export<'k>() -> Kind<'k, String> {
+    Kind::new(json!({ "type": "string", "pattern": "^([^#\\s]+#)?[^#\\s]+$" }), |setting| {
+        let expected = "a function such as \"acme:images/convert#resize\"";
+        let name = setting.text(expected)?;
+        let is_part = |part: &str| !part.is_empty() && !part.contains(|it: char| it == '#' || it.is_whitespace());
+        if !name.splitn(2, '#').all(is_part) {
+            let problem = setting.problem("is not the name of a function", format!("expected {expected}"));
+            return Err(problem.with_help("`jobq plugin inspect FILE` lists the functions of a plugin"));
+        }
+        Ok(name.to_owned())
+    })
+}
+
 fn digest<'k>() -> Kind<'k, [u8; 32]> {
     Kind::new(json!({ "type": "string", "pattern": "^sha256:[0-9a-fA-F]{64}$" }), |setting| {
         let expected = "\"sha256:\" and 64 hexadecimal digits";

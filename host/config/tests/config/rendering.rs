@@ -25,6 +25,9 @@ pub(super) fn render(settings: &Settings) -> String {
         if settings.plugins.types.get(name.as_str()).is_some_and(|it| it.unknown_imports == UnknownImports::Trap) {
             let _ = writeln!(lines, "unknown imports trap");
         }
+        if let Some(export) = settings.plugins.types.get(name.as_str()).and_then(|it| it.export.as_ref()) {
+            let _ = writeln!(lines, "calls {export}");
+        }
         if let Some(digest) = settings.plugins.types.get(name.as_str()).and_then(|it| it.pin) {
             let _ = writeln!(lines, "pinned to {:?}", Digest(digest));
         }

@@ -78,6 +78,7 @@ pub(super) struct Resolved {
     tenant: Option<Arc<Tenant>>,
     pub(super) options: JobTypeOptions,
     unknown_imports: UnknownImports,
+    export: Option<String>,
     /// What had to be lowered to the ceiling.
     pub(super) excesses: Vec<Excess>,
     /// The values that don't fit together, which tightening a ceiling can cause.
@@ -111,9 +112,9 @@ impl Resolved {
         if !ceiling.allows_wasm && CodeLanguage::of_extension(&spec.extension) == CodeLanguage::Wasm {
             return Err(DeployError::NoWasm);
         }
-        let DeployedOptions { options, unknown_imports, excesses, conflicts } =
+        let DeployedOptions { options, unknown_imports, export, excesses, conflicts } =
             DeployedOptions::read(job_type, spec, settings)?;
-        Ok(Self { pattern, tenant, options, unknown_imports, excesses, conflicts })
+        Ok(Self { pattern, tenant, options, unknown_imports, export, excesses, conflicts })
     }
 
     pub(super) fn add_secrets(&mut self, secrets: &SecretValues) -> Result<(), DeployError> {
@@ -131,6 +132,7 @@ impl Resolved {
         let JobTypeOptions { limits, grants, .. } = &self.options;
         let options = TypeOptions {
             unknown_imports: self.unknown_imports,
+            export: self.export.clone(),
             variables: Variables::of(grants),
             ..TypeOptions::new(limits.metering())
         };

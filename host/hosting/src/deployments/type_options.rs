@@ -13,9 +13,12 @@ use super::error::DeployError;
 use crate::ceiling::{Excess, ceiling_of_tenant, defaults_under, lower_to_ceiling, resolve_self};
 
 /// A deployment's options, without its secrets.
-pub(super) struct DeployedOptions {
+pub struct DeployedOptions {
     pub(super) options: JobTypeOptions,
-    pub(super) unknown_imports: UnknownImports,
+    /// What happens if its code imports functions that jobq doesn't provide.
+    pub unknown_imports: UnknownImports,
+    /// The typed export that its jobs call.
+    pub export: Option<String>,
     /// What had to be lowered to the ceiling.
     pub(super) excesses: Vec<Excess>,
     /// The values that don't fit together, which tightening a ceiling can cause.
@@ -25,8 +28,10 @@ pub(super) struct DeployedOptions {
 impl DeployedOptions {
     /// Reads the settings of `spec`, and lowers them to the ceiling of its type if that has one.
     ///
+    /// # Errors
+    ///
     /// An invalid key is an error even in a stored deployment, because the code must not run without its settings.
-    pub(super) fn read(job_type: &JobType, spec: &DeploymentSpec, settings: &Settings) -> Result<Self, DeployError> {
+    pub fn read(job_type: &JobType, spec: &DeploymentSpec, settings: &Settings) -> Result<Self, DeployError> {
         let name = job_type.as_str();
         let resolved = settings.resolve(name);
         let ceiling = match &resolved.owner {
@@ -39,7 +44,7 @@ impl DeployedOptions {
         let unknown_imports = settings.plugins.source(name, String::new()).options.unknown_imports;
 
         let read = DeployedSettings::read(&settings_of(spec)?, name, inherited, unknown_imports);
-        let DeployedSettings { mut options, unknown_imports, reserved_key, problems, conflicts } = read;
+        let DeployedSettings { mut options, unknown_imports, export, reserved_key, problems, conflicts } = read;
         if let Some(key) = reserved_key {
             return Err(DeployError::Reserved(key));
         }
@@ -54,7 +59,7 @@ impl DeployedOptions {
             Some(ceiling) => lower_to_ceiling(&mut options, ceiling),
             None => Vec::new(),
         };
-        Ok(Self { options, unknown_imports, excesses, conflicts })
+        Ok(Self { options, unknown_imports, export, excesses, conflicts })
     }
 }
 

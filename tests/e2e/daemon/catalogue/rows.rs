@@ -49,6 +49,12 @@ pub(super) const PLAIN: &str = r#"(module (memory (export "memory") 1) (func (ex
 const WITH_UNKNOWN_IMPORT: &str =
     r#"(module (import "env" "absent" (func)) (memory (export "memory") 1) (func (export "_start")))"#;
 
+const WITH_TWO_FUNCTIONS: &str = r#"(component
+    (core module $m (func (export "traps") unreachable) (func (export "returns")))
+    (core instance $i (instantiate $m))
+    (func (export "first") (canon lift (core func $i "traps")))
+    (func (export "second") (canon lift (core func $i "returns"))))"#;
+
 /// What applies to a job type.
 pub(super) struct Observed {
     pub(super) options: JobTypeOptions,
@@ -165,6 +171,7 @@ fn handler() -> Vec<Row> {
     vec![
         row("handler", "'external'", &[Table], |it| it.options.is_external),
         row("plugin", "'other.wasm'", &[Table], |it| it.file.as_ref().is_some_and(|file| file.file == "other.wasm")),
+        Row { code: WITH_TWO_FUNCTIONS, ..row("export", "'second'", ONE_TYPE, |it| it.has_completed) },
         row("digest", pin, &[Table], |it| it.file.as_ref().is_some_and(|file| file.pin == Some([0; 32]))),
         Row {
             code: WITH_UNKNOWN_IMPORT,
