@@ -50,6 +50,7 @@ const ATTEMPTS: &[(&str, &str, u16)] = &[
     ("GET /readyz", "", 200),
     ("GET /v1/session", "", 200),
     ("GET /v1/types", "", 200),
+    ("GET /v1/limits", "", 200),
     ("GET /v1/plugins", "", 200),
     ("GET /v1/schedules", "", 200),
     ("GET /v1/history", "", 200),

@@ -118,6 +118,12 @@ fn reading(routes: Routes) -> Routes {
         .get("/v1/status", "Get job counts, pauses and running daemons", |it| it, status::status)
         .get("/v1/types", "List job types", |it| it.scoped().query("type", TYPE_FILTER), types::types)
         .get(
+            "/v1/limits",
+            "Get how close each job type comes to its limits",
+            |it| it.scoped().query("type", TYPE_FILTER),
+            types::limits,
+        )
+        .get(
             "/v1/plugins",
             "List the plugins of each daemon",
             |it| it.scoped().query("type", PLUGINS_OF_TYPE),

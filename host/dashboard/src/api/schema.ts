@@ -10,6 +10,11 @@ export interface components {
              */
             attempt: number;
             /**
+             * Format: uint64
+             * @description The part of `duration_ms` in which the handler computed; `null` if it didn't run in the sandbox, or was lost.
+             */
+            computed_ms: number | null;
+            /**
              * @description Whether the handler was denied a file, a connection or a follow-up job, so that even a completed attempt may
              *     have left work undone. The attempt's log has the details, at the level `denial`.
              */
@@ -42,6 +47,11 @@ export interface components {
             peak_memory_bytes: number | null;
             /** @description When the attempt started. */
             started_at: components["schemas"]["Instant"];
+            /**
+             * Format: uint64
+             * @description The rest of `duration_ms`, in which it waited for I/O, a timer or a free thread; `null` if `computed_ms` is.
+             */
+            waited_ms: number | null;
             /** @description Whether it ran in an instance that an earlier attempt had used, because its type has `reuse = true`. */
             warm: boolean;
             /** @description The daemon or external worker that ran it; `null` if unknown. */
@@ -1043,6 +1053,29 @@ export interface components {
          * @enum {string}
          */
         Level: "debug" | "info" | "warn" | "error";
+        /** @description The job types that have ended an attempt in the last 24 hours. */
+        LimitReport: {
+            /** @description One entry per job type, sorted by name. Statistics are kept for at most 200 types. */
+            types: components["schemas"]["TypeLimitUse"][];
+        };
+        /** @description How close attempts came to one limit. */
+        LimitUse: {
+            /**
+             * Format: uint64
+             * @description The number of attempts that the limit has ended.
+             */
+            exceeded: number;
+            /**
+             * Format: uint64
+             * @description The type's current limit. Earlier attempts may have had another, and a job can have its own timeout.
+             */
+            limit: number;
+            /**
+             * Format: uint64
+             * @description The most that one attempt used.
+             */
+            peak: number;
+        };
         /** @description The resource limits of an attempt, and the maximum number of attempts. */
         Limits: {
             /**
@@ -1775,6 +1808,22 @@ export interface components {
             /** @description Why its due jobs aren't being run; `null` if they are, or if none is due. */
             unserved: string | null;
         };
+        /** @description How close a job type's attempts of the last 24 hours came to its limits. */
+        TypeLimitUse: {
+            /**
+             * Format: uint64
+             * @description The number of attempts that have ended.
+             */
+            attempts: number;
+            /** @description The fuel of an attempt; `null` if fuel is unlimited, or if external workers run the type. */
+            fuel: components["schemas"]["LimitUse"] | null;
+            /** @description The memory of an attempt, in bytes; `null` if external workers run the type. */
+            memory_bytes: components["schemas"]["LimitUse"] | null;
+            /** @description The duration of an attempt, in milliseconds. */
+            timeout_ms: components["schemas"]["LimitUse"];
+            /** @description The name of the job type. */
+            type: string;
+        };
         /** @description A job type with its job counts, limits and recent statistics. */
         TypeRow: {
             /**
@@ -2244,6 +2293,8 @@ export type JobSummary = components['schemas']['JobSummary'];
 export type Jobs = components['schemas']['Jobs'];
 export type KindOfWait = components['schemas']['KindOfWait'];
 export type Level = components['schemas']['Level'];
+export type LimitReport = components['schemas']['LimitReport'];
+export type LimitUse = components['schemas']['LimitUse'];
 export type Limits = components['schemas']['Limits'];
 export type LineSource = components['schemas']['LineSource'];
 export type LogLine = components['schemas']['LogLine'];
@@ -2283,6 +2334,7 @@ export type Tenant = components['schemas']['Tenant'];
 export type TenantFields = components['schemas']['TenantFields'];
 export type TenantPage = components['schemas']['TenantPage'];
 export type TypeCounts = components['schemas']['TypeCounts'];
+export type TypeLimitUse = components['schemas']['TypeLimitUse'];
 export type TypeRow = components['schemas']['TypeRow'];
 export type Types = components['schemas']['Types'];
 export type UsagePage = components['schemas']['UsagePage'];

@@ -3,6 +3,7 @@
 pub mod daemons;
 pub mod external;
 pub mod known_types;
+pub mod limits;
 pub mod pauses;
 pub mod plugins;
 pub mod settings;

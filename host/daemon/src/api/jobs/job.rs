@@ -257,6 +257,10 @@ pub struct Attempt {
     pub started_at: Instant,
     /// How long the attempt ran, in milliseconds.
     pub duration_ms: u64,
+    /// The part of `duration_ms` in which the handler computed; `null` if it didn't run in the sandbox, or was lost.
+    pub computed_ms: Option<u64>,
+    /// The rest of `duration_ms`, in which it waited for I/O, a timer or a free thread; `null` if `computed_ms` is.
+    pub waited_ms: Option<u64>,
     /// The fuel that it used; `null` if the type has unlimited fuel.
     pub fuel: Option<u64>,
     /// The handler's peak memory use in bytes, or `null` if it wasn't measured.
@@ -279,6 +283,8 @@ impl From<jobq_queue::AttemptRecord> for Attempt {
             lease: record.lease,
             started_at: Instant(record.started_at),
             duration_ms: millis(record.duration),
+            computed_ms: record.computed.map(millis),
+            waited_ms: record.computed.map(|computed| millis(record.duration.saturating_sub(computed))),
             fuel: record.fuel,
             peak_memory_bytes: record.peak_memory,
             warm: record.warm,

@@ -1,4 +1,4 @@
-//! `/v1/types`: the job types, and their pauses.
+//! `/v1/types`: the job types, how close they come to their limits, and their pauses.
 
 use crate::server::request::parameters::Parameters;
 use std::sync::Arc;
@@ -11,6 +11,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::recent::Recent;
+use crate::api::fleet::limits::LimitReport;
 use crate::api::fleet::pauses::{PauseObject, check_reason, require_known_to_pause};
 use crate::api::fleet::types::{TypeFacts, TypeObject};
 use crate::api::format::parse::MAX_DELAY;
@@ -74,6 +75,18 @@ pub(crate) async fn types(
         types.push(TypeRow { object, recent: recent.unwrap_or_default(), pause });
     }
     Ok(Json(Types { types, omitted: idle.saturating_sub(MAX_IDLE) }))
+}
+
+/// Reports the most time, fuel and memory that an attempt of each type has used in the last 24 hours, beside the type's
+/// limits.
+pub(crate) async fn limits(
+    State(app): State<Arc<App>>,
+    client: Client,
+    mut parameters: Parameters,
+) -> Result<Json<LimitReport>, Problem> {
+    let selected = client.selected_types(&mut parameters)?;
+    parameters.end()?;
+    Ok(Json(LimitReport::read(&*app.reads, &app.settings(), |name| selected.contains(name)).await?))
 }
 
 fn has_jobs(object: &TypeObject) -> bool {
