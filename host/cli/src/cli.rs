@@ -10,8 +10,8 @@ use jobq_sandbox::plugins::Precompiled;
 
 use crate::commands::{
     backup, bench, cancel, check, cleanup, completions, dead, delete, demo, deploy, deployment, dev, edit, engine,
-    enqueue, health, import, init, list, logs, man, many, migrate, move_queue, pause, plugin, reload, resume, retry,
-    run, schedule, schema, show, signal, status, token, top, types, wait, why,
+    enqueue, health, import, init, limits, list, logs, man, many, migrate, move_queue, pause, plugin, reload, resume,
+    retry, run, schedule, schema, show, signal, status, token, top, types, wait, why,
 };
 use crate::context::{Context, Global};
 use crate::exit::Code;
@@ -267,6 +267,7 @@ fn dispatch(
         Command::Init(args) => init::run(&args, context),
         Command::Demo(args) => demo::run(&args, context),
         Command::Enqueue(args) => enqueue::run(args, context),
+        Command::Status(args) if args.limits => limits::run(context),
         Command::Status(args) if args.types => types::run(context),
         Command::Status(_) => status::run(context),
         Command::Top(args) => top::run(&args, context),

@@ -315,6 +315,25 @@ fn a_component_is_built_before_it_is_deployed_and_never_sent_stale() {
 }
 
 #[test]
+fn a_typed_export_is_deployed_with_its_function_and_rerun_with_it() {
+    let text = r#"(component
+        (core module $m (func (export "one") (result i32) (i32.const 1)) (func (export "two") (result i32) (i32.const 2)))
+        (core instance $i (instantiate $m))
+        (func (export "one") (result u8) (canon lift (core func $i "one")))
+        (func (export "two") (result u8) (canon lift (core func $i "two"))))"#;
+    let served = start("");
+    let project = project();
+    project.configure("[jobs.'acme.a']\nplugin = 'numbers.wasm'\nexport = 'two'");
+    project.plugin_bytes("numbers", &wat::parse_str(text).unwrap());
+    let deployed = served.remote(&project, &["deploy", "plugins/numbers.wasm"]);
+    assert_eq!(deployed.code, 0, "{deployed:?}");
+
+    let id = served.project.enqueue("acme.a", "{}", &[]);
+    assert_eq!(served.project.await_status(&id, "completed")["result"], "2");
+    assert_eq!(served.project.jobq(&["plugin", "run", "--job", &id]).stdout.trim_end(), "2");
+}
+
+#[test]
 fn a_schedule_is_set_and_deleted() {
     let served = start("");
     let project = project();

@@ -519,9 +519,10 @@ attacks! {
         "",
     ));
     passive_elements: is_refused("passive table elements", &program(&format!("(elem func {})", "0 ".repeat(100_001)), ""));
-    long_export_names: is_refused("and 17 more", &wat::parse_str(format!(
-        "(component (type (list u8)) {})",
-        (0..20).map(|n| format!(r#"(export "{}{n}" (type 0))"#, "a".repeat(5_000))).collect::<String>()
+    long_export_names: is_refused("and 20 more", &wat::parse_str(format!(
+        r#"(component (core module (func (export "f"))) (core instance (instantiate 0))
+            (func (canon lift (core func 0 "f"))) {})"#,
+        (0..50).map(|n| format!(r#"(export "{}{n}" (func 0))"#, "a".repeat(5_000))).collect::<String>()
     )).unwrap());
     exponential_function_name: ends(["trapped:", "at a::<"], &program(
         &format!(r#"(func $f (@name "{}") (call $f))"#, exponential_name()),

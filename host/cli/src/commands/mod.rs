@@ -19,6 +19,7 @@ mod enqueue_wait;
 pub(crate) mod health;
 pub(crate) mod import;
 pub(crate) mod init;
+pub(crate) mod limits;
 pub(crate) mod list;
 pub(crate) mod logs;
 pub(crate) mod man;

@@ -23,7 +23,8 @@ counts as pending.
 Examples:
   jobq status
   jobq status | head -1
-  jobq status --types  # add limits and plugin versions
+  jobq status --types   # add rate limits and plugin versions
+  jobq status --limits  # how close attempts come to timeout, fuel and memory
   jobq status -o json | jq .dead";
 
 /// `jobq status` prints a note if the database's disk has fewer free bytes than this, because the write-ahead log alone
@@ -32,9 +33,12 @@ const LOW_DISK_SPACE: u64 = 64 << 20;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Show details for each job type, including its limits and plugin version
+    /// Show details for each job type, including its rate limit and plugin version
     #[arg(long)]
     pub(crate) types: bool,
+    /// Show the most time, fuel and memory that each type's attempts have used in the last 24 hours
+    #[arg(long, conflicts_with = "types")]
+    pub(crate) limits: bool,
 }
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {

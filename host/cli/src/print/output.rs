@@ -138,7 +138,7 @@ pub(crate) enum Column {
     Cut(&'static str),
     /// Hidden if there is no room for it.
     Optional(&'static str),
-    /// Hidden before any `Optional` column.
+    /// Hidden before any `Optional` column, and never truncated.
     Extra(&'static str),
 }
 
@@ -156,7 +156,7 @@ impl Column {
 
     /// Returns the minimum useful width, given the width of the column's widest cell.
     fn min_width(self, content: u16) -> u16 {
-        if matches!(self, Self::Whole(_)) { content } else { content.min(MIN_WIDTH) }
+        if matches!(self, Self::Whole(_) | Self::Extra(_)) { content } else { content.min(MIN_WIDTH) }
     }
 }
 

@@ -19,14 +19,17 @@ const MAX_INVALID_LINES: usize = 20;
 /// Formats attempts for display, one line each, with the first line of any error.
 pub(crate) fn attempts(records: &[Attempt]) -> String {
     let dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
+    let took = |millis| when::took(Duration::from_millis(millis));
     let columns = [
         Column::Whole("#"),
         Column::Whole("OUTCOME"),
         Column::Extra("STARTED"),
         Column::Whole("TOOK"),
+        Column::Optional("COMPUTED"),
+        Column::Optional("WAITED"),
         Column::Optional("FUEL"),
         Column::Optional("MEMORY"),
-        Column::Optional("DIGEST"),
+        Column::Extra("DIGEST"),
         Column::Cut("ERROR"),
     ];
     let row = |record: &Attempt| {
@@ -36,7 +39,9 @@ pub(crate) fn attempts(records: &[Attempt]) -> String {
             Cell::new(record.attempt),
             Cell::new(format!("{}{flag}", record.outcome.0)).fg(terminal::outcome_colour(record.outcome.0)),
             Cell::new(record.started_at),
-            Cell::new(format!("{}{warm}", when::took(Duration::from_millis(record.duration_ms)))),
+            Cell::new(format!("{}{warm}", took(record.duration_ms))),
+            Cell::new(dash(record.computed_ms.map(took))),
+            Cell::new(dash(record.waited_ms.map(took))),
             Cell::new(dash(record.fuel.map(count))),
             Cell::new(dash(record.peak_memory_bytes.map(|bytes| ByteSize(bytes).display().iec().to_string()))),
             Cell::new(dash(record.digest.as_deref().map(short_digest))),

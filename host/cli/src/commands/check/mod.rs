@@ -11,9 +11,9 @@ use jobq_daemon::api::schedules;
 use jobq_daemon::preflight::{HELP_WITH_PLUGIN, Unserved, missing_directories, unserved, unused_plugins};
 use jobq_hosting::SecretKeys;
 use jobq_queue::{OpenMode, ScheduleSpec, Timestamp};
-use jobq_sandbox::plugins::{Cache, PluginTypes, Source, Version, load_file, pin_refusal};
+use jobq_sandbox::plugins::{Cache, LoadFileError, PluginTypes, Source, Version, load_file, pin_refusal};
 use jobq_sandbox::table_of;
-use jobq_sandbox::{Kind, Plugin};
+use jobq_sandbox::{Kind, LoadError, Plugin};
 use jobq_worker::Plan;
 use serde::Serialize;
 
@@ -274,7 +274,13 @@ fn check_plugins(
             let result = while_loading(&path, || load_file(&path, source.options.clone(), &sandbox, &cache, &compiler));
             if let Err(error) = &result {
                 let message = format!("plugin `{file}` of type `{name}`: {error}");
-                findings.problems.push(unservable(name, message, HELP_WITH_PLUGIN));
+                let is_about_export = matches!(error, LoadFileError::Invalid(LoadError::Export(_)));
+                findings.problems.push(if is_about_export && source.options.export.is_some() {
+                    let help = format!("`jobq plugin inspect {}` lists its functions", path.display());
+                    written.problem(&["jobs", name, "export"], message, "cannot be called", &help)
+                } else {
+                    unservable(name, message, HELP_WITH_PLUGIN)
+                });
             }
             loaded.insert(key.clone(), result.ok());
         }

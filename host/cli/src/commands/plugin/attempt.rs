@@ -1,5 +1,8 @@
 //! Runs one attempt without a queue, with the same sandbox, limits and grants as in the daemon.
 
+use std::fs::File;
+use std::io::{BufWriter, Write as _};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -38,6 +41,8 @@ pub(super) struct Setup<'a> {
     pub(super) grants: Grants,
     pub(super) skips_sleeps: bool,
     pub(super) outcomes: Outcomes,
+    /// Where to write a profile of the attempt.
+    pub(super) profile: Option<&'a Path>,
     /// Overrides the type's maximum number of attempts.
     pub(super) max_attempts: Option<u32>,
 }
@@ -59,6 +64,10 @@ pub(super) struct Attempt {
     duration_ms: u64,
     #[serde(skip)]
     duration: Duration,
+    computed_ms: u64,
+    waited_ms: u64,
+    #[serde(skip)]
+    computed: Duration,
     fuel: Option<u64>,
     peak_memory_bytes: u64,
     warm: bool,
@@ -133,7 +142,7 @@ impl Setup<'_> {
             reuse: self.type_options().reuse.then(Reuse::default),
         };
 
-        let handle = Arc::new(AttemptHandle::default());
+        let (handle, profile) = self.handle()?;
         let job_type = self.job_type.clone();
         let job_types = Arc::clone(&self.job_types);
         let outcomes = self.outcomes.with(&job.outcomes);
@@ -171,6 +180,9 @@ impl Setup<'_> {
             }
         };
         collect();
+        if let Some((profiler, mut file)) = handle.profiler().zip(profile) {
+            profiler.finish(&mut file).and_then(|()| file.flush()).context("cannot write the profile")?;
+        }
         report.outcome.offer_worker(self.job_type.as_str());
 
         if let GuestOutcome::HostShortage(reason) = report.outcome {
@@ -183,6 +195,18 @@ impl Setup<'_> {
             Some(crash) => self.lost(attempt, crash.message()),
             None => Attempt { suspended_by: collector.suspended_by(), ..attempt },
         })
+    }
+
+    /// Returns the handle for an attempt, and the file for its profile if one is wanted. The file is created first, so
+    /// that a wrong path doesn't cost the attempt.
+    fn handle(&self) -> anyhow::Result<(Arc<AttemptHandle>, Option<BufWriter<File>>)> {
+        let Some(path) = self.profile else { return Ok((Arc::default(), None)) };
+        let Some(profiler) = self.version.plugin().profiler(self.job_type.as_str()) else {
+            let failure = Failure::usage("`--profile` is for compiled plugins: a script's would show only its engine");
+            return Err(failure.hint("call the script's handler under the profiler of Node or Python instead").into());
+        };
+        let file = File::create(path).with_context(|| format!("cannot write `{}`", path.display()))?;
+        Ok((Arc::new(AttemptHandle::with_profiler(profiler)), Some(BufWriter::new(file))))
     }
 
     /// Runs the handler until it ends in any other way than by continuing. Returns the report of the last run.
@@ -223,7 +247,8 @@ impl Setup<'_> {
         progress: Option<(u8, String)>,
         follow_ups: Vec<RequestedJob>,
     ) -> Attempt {
-        let AttemptReport { outcome, duration, fuel, peak_memory, warm } = report;
+        let AttemptReport { outcome, duration, computed, fuel, peak_memory, warm } = report;
+        let computed = computed.unwrap_or_default();
         let was_stopped = outcome == GuestOutcome::Stopped;
         let fatal = outcome.is_fatal();
         let delay = outcome.requested_delay();
@@ -235,11 +260,14 @@ impl Setup<'_> {
             // A guest that Ctrl-C has stopped is reported as if `jobq cancel` had stopped it.
             outcome: if was_stopped { Outcome::Cancelled } else { end.outcome() },
             fatal,
-            after_ms: delay.map(|delay| u64::try_from(delay.as_millis()).unwrap_or(u64::MAX)),
+            after_ms: delay.map(millis),
             result: end.result().map(str::to_owned),
             error: end.error().map(str::to_owned),
-            duration_ms: u64::try_from(duration.as_millis()).unwrap_or(u64::MAX),
+            duration_ms: millis(duration),
             duration,
+            computed_ms: millis(computed),
+            waited_ms: millis(duration).saturating_sub(millis(computed)),
+            computed,
             fuel,
             peak_memory_bytes: peak_memory,
             warm,
@@ -283,6 +311,15 @@ const fn tries(attempt: u32, max_attempts: u32, warm: bool) -> Tries<'static> {
     Tries { attempt, forgiven: 0, max_attempts: Some(max_attempts), earlier: &[], warm }
 }
 
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// Formats a duration, such as `1.5ms`.
+fn precise(duration: Duration) -> String {
+    format!("{:.1}ms", duration.as_micros() as f64 / 1000.0)
+}
+
 fn as_word<S: serde::Serializer>(outcome: &Outcome, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(outcome.as_str())
 }
@@ -322,8 +359,10 @@ impl Attempt {
             (_, None) => String::new(),
         };
         format!(
-            "{outcome} after {}{fuel}, memory {} of {}",
+            "{outcome} after {} (computed {}, waited {}){fuel}, memory {} of {}",
             self.took(),
+            precise(self.computed),
+            precise(self.duration.saturating_sub(self.computed)),
             memory(self.peak_memory_bytes),
             memory(self.limits.memory as u64)
         )
@@ -331,7 +370,7 @@ impl Attempt {
 
     /// Formats the duration, such as `1.5ms`.
     pub(super) fn took(&self) -> String {
-        format!("{:.1}ms", self.duration.as_micros() as f64 / 1000.0)
+        precise(self.duration)
     }
 
     /// Describes what the daemon would do with the job after a snooze or a failure.

@@ -165,6 +165,7 @@ fn publish_all(files: &mut [Built], settings: &Settings, context: &Context) -> a
 /// Returns whether every attempt of the plugin repeats top-level code.
 fn publish(built: &mut Built, plugin: &PluginFile, sandbox: &Sandbox, cache: &Cache) -> anyhow::Result<bool> {
     let Loaded { digest, note, warning } = load_once(built, plugin, sandbox, cache)?;
+    check_other_exports(built, plugin, sandbox, cache)?;
     built.publish()?;
     built.digest = Some(Digest(digest));
 
@@ -175,6 +176,22 @@ fn publish(built: &mut Built, plugin: &PluginFile, sandbox: &Sandbox, cache: &Ca
     let is_reused = plugin.type_options.reuse;
     print_stderr(format!("note: {}: {}{}", built.file.display(), note.text(is_reused), cost_clause(note.cost)));
     Ok(!is_reused)
+}
+
+/// Checks that a file still has the function of each other job type that it serves.
+fn check_other_exports(built: &Built, plugin: &PluginFile, sandbox: &Sandbox, cache: &Cache) -> anyhow::Result<()> {
+    let name = built.file.file_name().unwrap_or_default().to_string_lossy();
+    let plugins = &plugin.settings.plugins;
+    for job_type in plugins.types_naming(&name) {
+        let options = plugins.source(job_type, plugin.name()).options;
+        if options.export != plugin.load_options().export
+            && let Err(error) = plugin.load_with(options, sandbox, cache)
+        {
+            let message = format!("`{}` cannot be loaded for `{job_type}`: {error}", built.file.display());
+            return Err(Failure::new(Code::Problems, message).into());
+        }
+    }
+    Ok(())
 }
 
 /// Loads a file, unless an earlier build has.

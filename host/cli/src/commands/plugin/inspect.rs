@@ -1,17 +1,17 @@
-//! `jobq plugin inspect`: what a file is, what it imports, and what its type is granted.
+//! `jobq plugin inspect`: what a file is, what it exports and imports, and what its type is granted.
 
 use std::time::Instant;
 
 use bytesize::ByteSize;
-use jobq_sandbox::plugins::{Version, is_compiled, read};
+use jobq_sandbox::plugins::{Cache, LoadFileError, Version, is_compiled, read};
 use jobq_sandbox::table_of;
-use jobq_sandbox::{Form, Kind, Language, Metadata, Plugin};
+use jobq_sandbox::{Form, Kind, Language, LoadError, LoadOptions, Metadata, Plugin, Sandbox, UnknownImports};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
 use super::needs;
 use super::needs::{Access, Need};
-use super::plugin_file::{FileArgs, PluginFile};
+use super::plugin_file::{FileArgs, PluginFile, export_choices};
 use crate::context::Context;
 use crate::exit::{Code, report_error};
 use crate::print::output::{Column, cell};
@@ -22,8 +22,9 @@ const SHOWN: usize = 60;
 
 /// The text that follows the options in `--help`.
 pub(super) const HELP: &str = "\
-Describes the plugin without running a job. If the file can't be loaded, the
-command shows as much as it can read and exits with 5.
+Describes the plugin without running a job. For a component with an interface of
+its own, it shows each function's signature and an example payload. If the file
+can't be loaded, the command shows as much as it can read and exits with 5.
 
 Examples:
   jobq plugin inspect plugins/hello.ts
@@ -47,8 +48,10 @@ struct Report {
     digest: String,
     /// `component`, `core module` or `script`; null if the file is none of these.
     form: Option<&'static str>,
-    /// `handler`, `http handler` or `program`; null if the plugin can't be loaded.
+    /// `handler`, `http handler`, `program` or `function`; null if the plugin can't be loaded.
     kind: Option<&'static str>,
+    /// The typed export that the type's jobs call.
+    export: Option<String>,
     /// Why the plugin can't be loaded.
     problem: Option<String>,
     /// Why each attempt runs top-level code of the script, if it does.
@@ -63,7 +66,29 @@ struct Report {
     memory: Memory,
     fuel: Option<u64>,
     compiled: Compiled,
+    functions: Vec<Function>,
     imports: Vec<Need>,
+}
+
+/// A function that `export` can name.
+#[derive(Debug, Serialize)]
+struct Function {
+    name: String,
+    signature: String,
+    /// The definitions of the named types in the signature.
+    types: Vec<String>,
+    /// The text of a payload that fits; null if jobq can't call the function.
+    example: Option<String>,
+    /// Why jobq can't call the function.
+    problem: Option<String>,
+}
+
+impl From<jobq_sandbox::Function> for Function {
+    fn from(function: jobq_sandbox::Function) -> Self {
+        let jobq_sandbox::Function { name, signature, types, example } = function;
+        let problem = example.as_ref().err().map(ToString::to_string);
+        Self { name, signature, types, example: example.ok(), problem }
+    }
 }
 
 #[derive(Debug, Serialize)]
@@ -94,7 +119,7 @@ struct Compiled {
 }
 
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let file = PluginFile::of(&args.file, context)?;
+    let file = PluginFile::as_served(&args.file, context)?;
     let bytes = read(&file.file).map_err(|error| file.load_failure(&error))?;
     let digest: [u8; 32] = Sha256::digest(&bytes).into();
     let sandbox = file.sandbox()?;
@@ -105,15 +130,36 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let loaded = file.load(&sandbox, &cache);
     let compiled = Compiled { cached, load_ms: started.elapsed().as_micros() as f64 / 1000.0 };
 
-    let report = report(&file, &bytes, digest, loaded.as_ref().ok(), compiled);
-    let problem = loaded.as_ref().err().map(ToString::to_string);
-    let report = Report { problem, ..report };
+    let report = match &loaded {
+        Ok(version) => report(&file, &bytes, digest, Some(version), compiled),
+        Err(error) => {
+            let substitute = load_leniently(&file, error, &sandbox, &cache);
+            let report = report(&file, &bytes, digest, substitute.as_ref(), compiled);
+            Report { problem: Some(error.to_string()), export: None, r#async: false, warning: None, ..report }
+        }
+    };
     output::one(context.format(), &report, || render_text(&report))?;
     match report.problem {
         None => Ok(Code::Ok),
         Some(problem) => {
             report_error(&format!("`{}` cannot be loaded: {problem}", report.file), None);
             Ok(Code::Problems)
+        }
+    }
+}
+
+/// Loads a file that was refused for its imports or its `export` with settings that accept it, so that its
+/// functions and imports can be shown.
+fn load_leniently(file: &PluginFile, error: &LoadFileError, sandbox: &Sandbox, cache: &Cache) -> Option<Version> {
+    if !matches!(error, LoadFileError::Invalid(LoadError::MissingImports(_) | LoadError::Export(_))) {
+        return None;
+    }
+    let options = LoadOptions { unknown_imports: UnknownImports::Trap, export: None, ..file.load_options() };
+    match file.load_with(options.clone(), sandbox, cache) {
+        Ok(version) => Some(version),
+        Err(error) => {
+            let export = Some(export_choices(&error).first()?.clone());
+            file.load_with(LoadOptions { export, ..options }, sandbox, cache).ok()
         }
     }
 }
@@ -132,6 +178,7 @@ fn report(file: &PluginFile, bytes: &[u8], digest: [u8; 32], loaded: Option<&Ver
         digest: hex::encode(digest),
         form: if is_script { Some("script") } else { metadata.as_ref().map(|metadata| form(metadata.form)) },
         kind: plugin.map(|plugin| kind(plugin.kind())),
+        export: plugin.and_then(Plugin::export).map(str::to_owned),
         problem: None,
         note: plugin.and_then(Plugin::note).map(|note| note.text(file.type_options.reuse)),
         r#async: plugin.is_some_and(Plugin::is_async),
@@ -142,6 +189,7 @@ fn report(file: &PluginFile, bytes: &[u8], digest: [u8; 32], loaded: Option<&Ver
         memory: Memory { minimum_bytes: plugin.map(Plugin::minimum_memory), limit_bytes: limits.memory },
         fuel: limits.fuel,
         compiled,
+        functions: plugin.map(Plugin::functions).unwrap_or_default().into_iter().map(Function::from).collect(),
         imports: plugin.map_or_else(Vec::new, |plugin| needs::needs(plugin, file.job_type.as_str(), &file.settings)),
     }
 }
@@ -158,12 +206,16 @@ const fn kind(kind: Kind) -> &'static str {
         Kind::Handler => "handler",
         Kind::Http => "http handler",
         Kind::Program => "program",
+        Kind::Function => "function",
     }
 }
 
 fn render_text(report: &Report) -> String {
     let lines = facts(report).into_iter().map(|(name, value)| format!("{name:<12}{value}"));
     let mut text = lines.collect::<Vec<_>>().join("\n");
+    for function in &report.functions {
+        text = format!("{text}\n\n{}", function_text(function));
+    }
     if !report.imports.is_empty() {
         text = format!("{text}\n\n{}", imports(&report.imports));
     }
@@ -187,6 +239,9 @@ fn facts(report: &Report) -> Vec<(&'static str, String)> {
     let form = report.form.unwrap_or("not WebAssembly");
     let prefix = if report.r#async { "async " } else { "" };
     facts.push(("kind", report.kind.map_or_else(|| form.to_owned(), |kind| format!("{prefix}{kind}, a {form}"))));
+    if let Some(export) = &report.export {
+        facts.push(("calls", export.clone()));
+    }
     if let Some(contract) = &report.contract {
         facts.push(("contract", contract.clone()));
     }
@@ -228,6 +283,14 @@ fn facts(report: &Report) -> Vec<(&'static str, String)> {
         facts.push(("loaded", format!("in {:.1}ms, {how}", report.compiled.load_ms)));
     }
     facts
+}
+
+fn function_text(function: &Function) -> String {
+    let mut lines = vec![format!("{}: {}", function.name, function.signature)];
+    lines.extend(function.types.iter().map(|definition| format!("  {definition}")));
+    lines.extend(function.example.iter().map(|example| format!("  example: {example}")));
+    lines.extend(function.problem.iter().map(|problem| format!("  cannot be called: {problem}")));
+    lines.join("\n")
 }
 
 fn imports(needs: &[Need]) -> String {

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use jobq_config::{Settings, suggest};
+use jobq_hosting::DeployedOptions;
 use jobq_queue::JobType;
 use jobq_sandbox::plugins::{Cache, LoadFileError, PluginTypes, Version, load_file, stem};
 use jobq_sandbox::table_of;
-use jobq_sandbox::{EngineError, LoadOptions, Metering, Sandbox};
+use jobq_sandbox::{EngineError, LoadError, LoadOptions, Metering, Sandbox, UnknownImports};
 use jobq_worker::JobTypeOptions;
 use tempfile::TempDir;
 
@@ -33,9 +34,17 @@ pub(super) struct PluginFile {
     pub(super) job_type: JobType,
     pub(super) settings: Settings,
     pub(super) type_options: Arc<JobTypeOptions>,
-    /// The temporary directory that holds `file`, if the plugin was copied from the database. Dropping it deletes the
-    /// copy.
-    _copy: Option<TempDir>,
+    /// Set if `file` was copied from the database.
+    deployed: Option<DeployedCopy>,
+}
+
+/// What goes with the code of a deployed type.
+struct DeployedCopy {
+    /// The directory of the copy, which is deleted with it.
+    _dir: TempDir,
+    /// The settings that decide whether the code loads, and which function is called.
+    export: Option<String>,
+    unknown_imports: UnknownImports,
 }
 
 impl PluginFile {
@@ -43,7 +52,22 @@ impl PluginFile {
         let settings = context.settings()?;
         let job_type = job_type(args, &settings)?;
         let type_options = Arc::clone(settings.resolve(job_type.as_str()).options);
-        Ok(Self { file: args.file.clone(), job_type, settings, type_options, _copy: None })
+        Ok(Self { file: args.file.clone(), job_type, settings, type_options, deployed: None })
+    }
+
+    /// Like [`of`](Self::of), but a file that serves only other types than its own name gets the first of those.
+    pub(super) fn as_served(args: &FileArgs, context: &Context) -> anyhow::Result<Self> {
+        let settings = context.settings()?;
+        let name = args.file.file_name().unwrap_or_default().to_string_lossy();
+        let has_own_type = stem(&name).is_some_and(|own| settings.resolve(own).has_table());
+        let served: Vec<&str> = settings.plugins.types_naming(&name).collect();
+        if args.job_type.is_some() || has_own_type || served.is_empty() {
+            return Self::of(args, context);
+        }
+        if served.len() > 1 {
+            print_stderr(format!("note: {name} serves `{}`: use `--type` to choose one", served.join("`, `")));
+        }
+        Self::of_type(served[0], Some(args.file.clone()), context)
     }
 
     /// Uses `file` as the plugin of `job_type`. Without `file`, uses the plugin that a daemon would load.
@@ -51,11 +75,11 @@ impl PluginFile {
         let settings = context.settings()?;
         let job_type = JobType::parse(job_type).map_err(|error| Failure::usage(error.to_string()))?;
         let type_options = Arc::clone(settings.resolve(job_type.as_str()).options);
-        let (file, _copy) = match file {
+        let (file, deployed) = match file {
             Some(file) => (file, None),
             None => code_of(&job_type, &settings, context)?,
         };
-        Ok(Self { file, job_type, settings, type_options, _copy })
+        Ok(Self { file, job_type, settings, type_options, deployed })
     }
 
     /// Resolves the secrets of the plugin's type, which the plugin needs in order to run.
@@ -86,13 +110,26 @@ impl PluginFile {
     }
 
     pub(super) fn load_options(&self) -> LoadOptions {
-        self.settings.plugins.source(self.job_type.as_str(), self.name()).options
+        let options = self.settings.plugins.source(self.job_type.as_str(), self.name()).options;
+        match &self.deployed {
+            Some(copy) => LoadOptions { export: copy.export.clone(), unknown_imports: copy.unknown_imports, ..options },
+            None => options,
+        }
     }
 
     /// Loads the file as the daemon would.
     pub(super) fn load(&self, sandbox: &Sandbox, cache: &Cache) -> Result<Version, LoadFileError> {
+        self.load_with(self.load_options(), sandbox, cache)
+    }
+
+    pub(super) fn load_with(
+        &self,
+        options: LoadOptions,
+        sandbox: &Sandbox,
+        cache: &Cache,
+    ) -> Result<Version, LoadFileError> {
         let compiler = compiler::child_process(&self.settings);
-        while_loading(&self.file, || load_file(&self.file, self.load_options(), sandbox, cache, &compiler))
+        while_loading(&self.file, || load_file(&self.file, options, sandbox, cache, &compiler))
     }
 
     /// Converts a load error to a message and an exit code. For a missing file, suggests a plugin with a similar name.
@@ -119,6 +156,11 @@ impl PluginFile {
         let path = served_by(near, &self.settings);
         if path.is_file() { Some(path) } else { None }
     }
+}
+
+/// Returns the functions that `export` could name instead, if `error` is about that setting.
+pub(super) fn export_choices(error: &LoadFileError) -> &[String] {
+    if let LoadFileError::Invalid(LoadError::Export(error)) = error { error.choices() } else { &[] }
 }
 
 /// The path of the file that serves `job_type`.
@@ -155,9 +197,12 @@ fn job_type(args: &FileArgs, settings: &Settings) -> Result<JobType, Failure> {
     Ok(job_type)
 }
 
-/// Returns the path of the code that a daemon would run for `job_type`. For a deployed type, that is a copy in the
-/// returned temporary directory.
-fn code_of(job_type: &JobType, settings: &Settings, context: &Context) -> anyhow::Result<(PathBuf, Option<TempDir>)> {
+/// Returns the path of the code that a daemon would run for `job_type`. For a deployed type, that is a temporary copy.
+fn code_of(
+    job_type: &JobType,
+    settings: &Settings,
+    context: &Context,
+) -> anyhow::Result<(PathBuf, Option<DeployedCopy>)> {
     let file = served_by(job_type.as_str(), settings);
     if file.exists() {
         return Ok((file, None));
@@ -171,11 +216,12 @@ fn code_of(job_type: &JobType, settings: &Settings, context: &Context) -> anyhow
     let code = context.block_on(async { Ok(store.deployed_code(job_type.clone(), serving.spec.digest).await?) })?;
     let code = code.with_context(|| format!("`{job_type}` has just been deleted"))?;
     print_stderr(format!(
-        "note: the code of `{job_type}` is deployed; it runs here without its deployed settings and secrets"
+        "note: the code of `{job_type}` is deployed; it runs here without its deployed limits, grants and secrets"
     ));
 
     let dir = tempfile::tempdir().context("cannot create a temporary directory")?;
     let copy = dir.path().join(format!("{job_type}.{}", serving.spec.extension));
     std::fs::write(&copy, code).with_context(|| format!("cannot write `{}`", copy.display()))?;
-    Ok((copy, Some(dir)))
+    let DeployedOptions { export, unknown_imports, .. } = DeployedOptions::read(job_type, &serving.spec, settings)?;
+    Ok((copy, Some(DeployedCopy { _dir: dir, export, unknown_imports })))
 }

@@ -13,7 +13,7 @@ use super::cases::Case;
 use super::crash::Crash;
 use super::local_job::{LocalJob, StoredJob};
 use super::outcomes::OutcomeArgs;
-use super::plugin_file::{FileArgs, PluginFile};
+use super::plugin_file::{FileArgs, PluginFile, export_choices};
 use super::{attempt, cases, steps_file};
 use crate::args::input::{read_file, read_payload};
 use crate::args::parse;
@@ -60,6 +60,8 @@ Examples:
   jobq plugin run plugins/double.ts '{\"n\": 2}'
   jobq plugin run plugins/send_email.wasm @request.json --attempt 3 -o json
   jobq plugin run plugins/double.ts @cases.ndjson
+  jobq plugin run images.wasm '{\"path\": \"/in/a.png\", \"width\": 200}' --export resize
+  jobq plugin run plugins/report.wasm @request.json --profile profile.json
   jobq plugin run checkout.py @order.json --steps steps.json --crash-after charge
   jobq plugin run checkout.py @order.json --steps steps.json  # run the next attempt
   jobq plugin run checkout.py @order.json --signal 'approval={\"approved\": true}'
@@ -78,6 +80,12 @@ pub(crate) struct Args {
     /// The job type whose limits and grants apply [default: the file name without its extension]
     #[arg(long = "type", value_name = "TYPE")]
     job_type: Option<String>,
+    /// The function to call, such as `acme:images/convert#resize` [default: the job type's `export`]
+    #[arg(long, value_name = "FUNCTION")]
+    export: Option<String>,
+    /// Write a profile of the attempt to this file, for the Firefox Profiler
+    #[arg(long, value_name = "FILE")]
+    profile: Option<PathBuf>,
     /// Rerun a copy of the job with this id or unique prefix
     #[arg(long, value_name = "ID", value_parser = Id::parse, conflicts_with_all = ["payload", "job_type", "steps"])]
     job: Option<Id>,
@@ -133,8 +141,18 @@ enum Work {
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let outcomes = args.outcomes.parse()?;
     let (file, work) = find_work(args, context)?;
+    if args.profile.is_some() && matches!(work, Work::Many(_)) {
+        return Err(Failure::usage("`--profile` is for one attempt, not for a file of payloads")
+            .hint("give one payload")
+            .into());
+    }
     let sandbox = file.sandbox()?;
-    let version = file.load(&sandbox, &file.cache()).map_err(|error| file.load_failure(&error))?;
+    let mut options = file.load_options();
+    options.export = args.export.clone().or(options.export);
+    let version = file.load_with(options, &sandbox, &file.cache()).map_err(|error| match export_choices(&error) {
+        [] => file.load_failure(&error),
+        _ => file.load_failure(&error).hint("to try one of them, add `--export FUNCTION`"),
+    })?;
     if let Some(note) = version.plugin().note() {
         print_stderr(format!("note: {}", note.text(file.type_options.reuse)));
     }
@@ -158,6 +176,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         },
         skips_sleeps: args.skip_sleeps,
         outcomes,
+        profile: args.profile.as_deref(),
         max_attempts: args.max_attempts.or(stored.and_then(|job| job.max_attempts)),
     };
 

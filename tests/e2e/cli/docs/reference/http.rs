@@ -12,7 +12,7 @@ const INTRODUCTION: &str = "A daemon serves this reference as an OpenAPI 3.1 doc
 /// The sections of the page, each with the path segments after `/v1` that select its endpoints.
 const SECTIONS: [(&str, &[&str]); 6] = [
     ("Job endpoints", &["jobs", "signals", "dead"]),
-    ("Queue endpoints", &["status", "events", "history", "usage", "types", "deployments", "plugins"]),
+    ("Queue endpoints", &["status", "events", "history", "usage", "limits", "types", "deployments", "plugins"]),
     ("Schedule endpoints", &["schedules"]),
     ("Tenant endpoints", &["tenants"]),
     ("External worker endpoints", &["work", "workers"]),

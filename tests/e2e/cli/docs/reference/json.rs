@@ -88,6 +88,8 @@ fn stand_in(key: &str) -> Option<Value> {
         "bytes" | "size_bytes" | "minimum_bytes" | "peak_memory_bytes" => json!(1_245_184),
         "fuel" => json!(1_312_000),
         "duration_ms" => json!(24),
+        "computed_ms" => json!(3),
+        "waited_ms" => json!(21),
         "load_ms" => json!(7.2),
         "cached" => json!(true),
         _ => return None,

@@ -114,6 +114,11 @@ fn database() -> Vec<Example> {
     let types = "See [TypeRow](http.md#typerow) and [Daemon](http.md#daemon).";
     vec![
         example(&["status --types"], one(&project, &["status", "--types"]), types),
+        example(
+            &["status --limits"],
+            one(&project, &["status", "--limits"]),
+            "See [LimitReport](http.md#limitreport).",
+        ),
         example(&["backup"], one(&project, &["backup", "backup.db"]), ""),
         example(&["cleanup"], one(&project, &["cleanup"]), ""),
         example(&["import"], one(&application, &["import"]), ""),
