@@ -19,6 +19,7 @@ import { Enqueue } from '../enqueue';
 import { Charts } from '../overview/charts';
 import { ExternalWorkers } from '../workers';
 import { PauseButton } from './pause';
+import { Peaks } from './peaks';
 import { PluginDetails } from './plugin';
 import { TypeState, TypeTable } from './table';
 
@@ -82,6 +83,7 @@ function OneType({ row, plugins }: { row: TypeRow; plugins: Plugin[] }) {
         <p class="muted">Statistics are kept for a limited number of types, so this one may have run jobs that the charts don't show.</p>
       )}
       <Charts type={type} />
+      <Peaks type={type} />
       {row.external ? <ExternalWorkers type={type} /> : <PluginDetails row={row} plugins={plugins} />}
     </article>
   );

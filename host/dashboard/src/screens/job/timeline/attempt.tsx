@@ -52,9 +52,12 @@ function factsOf({ runs, queued_ms }: AttemptRow): string[] {
   const versions = new Set(ended.flatMap((run) => run.digest ?? []).map(shortDigest));
   const memory = Math.max(0, ...ended.map((run) => run.peak_memory_bytes ?? 0));
   const fuel = ended.reduce((sum, run) => sum + (run.fuel ?? 0), 0);
+  const computed = ended.reduce((sum, run) => sum + (run.computed_ms ?? 0), 0);
+  const waited = ended.reduce((sum, run) => sum + (run.waited_ms ?? 0), 0);
   const facts = [];
   if (workers.size > 0) facts.push(`on ${[...workers].join(', ')}`);
   facts.push(`queued ${duration(queued_ms)}`);
+  if (ended.some((run) => run.computed_ms !== null)) facts.push(`computed ${duration(computed)}`, `waited ${duration(waited)}`);
   if (versions.size > 0) facts.push(`version ${[...versions].join(', then ')}`);
   if (ended.some((run) => run.warm)) facts.push('warm');
   if (memory > 0) facts.push(bytes(memory));
