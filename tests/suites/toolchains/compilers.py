@@ -1,10 +1,10 @@
-"""Builds the sources in programs/ with stock toolchains. Each function builds in `dir` and returns the module."""
+"""Builds the sources in programs/ and components/ with stock toolchains. Each function builds in `dir` and returns the module."""
 
 import os
 import shutil
 from pathlib import Path
 
-from tools import HERE, environment, execute, package, python_with
+from tools import HERE, REPO, environment, execute, package, python_with
 
 SOURCES = HERE / "programs"
 
@@ -50,3 +50,10 @@ def http(dir: Path) -> Path:
     componentize = python_with(["componentize-py==0.25.1"]).with_name("componentize-py")
     execute(componentize, "-d", "wit", "-w", "greeter", "componentize", "app", "-o", dir / "http.wasm", cwd=project)
     return dir / "http.wasm"
+
+
+def rust_component(dir: Path, name: str) -> Path:
+    project = shutil.copytree(HERE / "components", dir / "components") / name
+    shutil.copytree(REPO / "wit", project / "wit")
+    execute("cargo", "build", "--target", "wasm32-wasip2", "--release", cwd=project)
+    return Path(environment()["CARGO_TARGET_DIR"], f"wasm32-wasip2/release/{name}.wasm")

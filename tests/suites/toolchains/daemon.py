@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+import subprocess
 from datetime import datetime
 from pathlib import Path
 
@@ -72,6 +73,12 @@ def output(job: dict) -> str:
     """Returns the result of a job that must have completed."""
     assert job["status"] == "completed", job
     return (job["result"] or "").strip()
+
+
+def result(done: subprocess.CompletedProcess):
+    """Returns the JSON result of a `jobq plugin run` that must have completed."""
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout.strip() or "null")
 
 
 def delay(job: dict) -> float:
