@@ -1,4 +1,7 @@
-"""Builds the sources in programs/ and components/ with stock toolchains. Each function builds in `dir` and returns the module."""
+"""Builds the sources in programs/ and components/ with stock toolchains.
+
+Each function builds in `dir` and returns the module.
+"""
 
 import os
 import shutil

@@ -1,6 +1,6 @@
-"""Installs the command-line tools for components that load errors and the manual recommend.
+"""Installs the component tools that jobq's load errors and its manual recommend.
 
-As a program, it prints the directories to add to the PATH for the manual's page about composing.
+Run as a script, it prints the directories to add to the PATH for the manual's page about composing.
 """
 
 import os

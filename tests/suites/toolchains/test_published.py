@@ -1,7 +1,7 @@
 """Runs functions of published components that have interfaces of their own, without modifying the files.
 
-They were chosen from their WIT alone, before any of them had run in jobq. Most import functions from their own host,
-which these calls don't need.
+They were chosen from their WIT alone, before any of them had run in jobq. Most import functions from the host that
+they were written for, but these calls don't need those functions.
 """
 
 import json
@@ -15,7 +15,7 @@ from tools import PACKAGES, execute, package
 
 @pytest.fixture
 def run(request, jobq, tmp_path, tmp_path_factory):
-    """Returns a function that runs one attempt of an export of the class's component."""
+    """Returns a function that runs one attempt with an export of the test class's component."""
     component = request.cls
     wasm = package("pypi", *component.release) / component.file
     compiled = PACKAGES if request.config.getoption("keep_compiled") else tmp_path_factory.getbasetemp()

@@ -1,4 +1,4 @@
-"""Provokes each load error that recommends a command, runs the command from the error's text, and runs its output."""
+"""Provokes each load error that recommends a command, runs that command, and runs the file that it produces."""
 
 import hashlib
 import json
@@ -19,7 +19,7 @@ from tools import HERE, REPO, environment, execute, python_with
 SOURCES = HERE / "components"
 GUESTS = REPO / "tests/support/guests"
 
-# How each command that this file runs begins, and the function that installs its tool.
+# The prefix of each command that this file runs, and the function that installs its tool.
 COMMANDS = {
     "wac plug": component_tools.wac,
     "wasm-opt": component_tools.wasm_opt,
@@ -36,7 +36,7 @@ class Author:
         self.dir = dir
 
     def advice(self, file: Path, start: str) -> list[str]:
-        """Loads a file that must be refused, and returns the words of the error's code span that begins with `start`."""
+        """Loads a file that must be refused. Returns the words of the error's code span that begins with `start`."""
         done = execute(self.jobq, "plugin", "run", file, cwd=self.dir, check=False)
         assert done.returncode == 5, done.stderr
         spans = [span for span in code_spans(done.stderr) if span.startswith(start)]
@@ -81,7 +81,7 @@ def test_every_recommended_command_is_run_here():
     # The cache's advice is about the permissions of its directory.
     sources -= set(sandbox.glob("plugins/cache/*.rs"))
     recommended = {command for source in sources for command in commands_in(source)}
-    # A second form of a known command would repeat its beginning.
+    # A second variant of a known command would add a duplicate here, and fail the test.
     beginnings = [next(filter(command.startswith, COMMANDS), command) for command in recommended]
     assert sorted(beginnings) == sorted(COMMANDS), recommended
 

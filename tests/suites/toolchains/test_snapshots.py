@@ -72,7 +72,7 @@ def rust(tmp_path_factory):
 
 @pytest.fixture
 def initialise(jobq, rust, tmp_path):
-    """Returns a function that takes a snapshot after calling an export. That returns a function that runs an attempt."""
+    """Returns a function that calls an export, takes a snapshot, and returns a function to run attempts of it."""
     (tmp_path / "jobq.toml").write_text('jobs.job.env = { GREETING = "granted" }')
 
     def initialise(function: str):

@@ -16,11 +16,10 @@ test('a type shows its plugin, and is paused and resumed', async ({ page, daemon
   await expect(page.getByText('Resumed flaky')).toBeVisible();
 });
 
-test('a job shows where its time went, and its type how close it came to its limits', async ({ page, start }) => {
-  const daemon = await start();
-  await page.goto(`${daemon.url}/#/jobs/${await daemon.run({})}`);
+test('a job shows where its time went, and its type how close it came to its limits', async ({ page, daemon }) => {
+  await page.goto(`/#/jobs/${await daemon.run({})}`);
   await expect(page.locator('.timeline')).toContainText(/computed .+ · waited /);
-  await page.goto(`${daemon.url}/#/types?type=flaky`);
+  await page.goto('/#/types?type=flaky');
   const peaks = page.locator('section', { has: page.getByRole('heading', { name: /^Most used by one attempt/ }) });
   await expect(peaks).toContainText(/Time.+ of 30 ?s.*Fuel.+ of 1T.*Memory.+ of 128 MiB/, { timeout: 60_000 });
 });

@@ -22,7 +22,7 @@ use super::state::Host;
 /// per call constant. The memory is also measured at every epoch tick.
 const CALLS_PER_MEASUREMENT: usize = 32;
 
-/// What a profile calls the time that an async guest spends in its event loop.
+/// The name that a profile shows for the time that an async guest spends in its event loop.
 const ALL_TASKS_WAITING: &str = "all tasks waiting";
 
 pub(super) fn install(store: &mut Store<Host>) {
@@ -100,7 +100,7 @@ fn before_guest_call(host: &mut Host) -> wasmtime::Result<()> {
     Ok(())
 }
 
-/// Sets how much wasmtime may copy next out of a guest with a typed export.
+/// For a typed export, sets how many bytes wasmtime's next copy out of the guest may take.
 fn limit_copying(store: &mut StoreContextMut<'_, Host>, event: CallHook) {
     let host = store.data();
     let Some(overhead) = host.copy_limit.result_overhead else { return };

@@ -20,8 +20,8 @@ pub(crate) enum Interrupt {
     Stopped,
 }
 
-/// The name of a host call that can wait, such as `wasi:io/poll#poll`, or of its interface. It is the context of an
-/// [`Interrupt`] that has ended that call.
+/// The name of a host call that can wait, such as `wasi:io/poll#poll`, or of its interface. It is attached as error
+/// context to an [`Interrupt`] that ends the call.
 #[derive(Clone, Copy, Debug, Error)]
 #[error("{0}")]
 pub(crate) struct HostCall(pub(crate) &'static str);

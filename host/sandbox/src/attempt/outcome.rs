@@ -33,8 +33,8 @@ const TOO_MANY_HANDLES: &str = "store handle limit exceeded";
 const TOO_MUCH_DATA: &str = "too much data is being copied";
 const FAULT_ADDRESS: &str = "memory fault at wasm address 0x";
 
-/// The addresses within 256 MiB of 2³². Linkers let the stack grow down towards address 0, so its pointer wraps around
-/// to these when it overflows.
+/// The addresses within 256 MiB of 2³². The stack in linear memory grows down towards address 0, so the stack pointer
+/// wraps around to these addresses when it overflows.
 const WRAPPED_STACK: Range<u64> = 0xf000_0000..0x1_1000_0000;
 
 const STACK_REMEDY: &str =
@@ -69,7 +69,7 @@ pub struct AttemptReport {
 }
 
 impl AttemptReport {
-    /// Creates the report on an attempt of which only the duration is known.
+    /// Creates a report that has no measurements except the duration.
     pub const fn unmeasured(outcome: GuestOutcome, duration: Duration) -> Self {
         Self { outcome, duration, computed: None, fuel: None, peak_memory: 0, warm: false }
     }
@@ -413,8 +413,8 @@ impl EndedAttempt<'_> {
         let or_call = if error.is::<WasmBacktrace>() { ", or what it passed to a host call," } else { "" };
         let limit = ByteSize::b(self.limits.memory as u64);
         Some(GuestOutcome::OutOfMemory(format!(
-            "{values}{or_call} would exceed its memory limit of {limit} in the host; raise `memory`, or \
-             pass large data in a file. Each item of a list, even a byte, counts as at least {} bytes here{}",
+            "{values}{or_call} would need more memory than `memory` allows ({limit}); raise `memory`, or pass large \
+             data in a file. Each item of a list, even a byte, counts as at least {} bytes{}",
             size_of::<Val>() * copies,
             self.frames
         )))
@@ -560,13 +560,13 @@ fn explained(error: &wasmtime::Error) -> String {
     let cause = error.root_cause().to_string();
     if error.downcast_ref() == Some(&Trap::MemoryOutOfBounds) {
         return match fault_address(error) {
-            Some(address) if WRAPPED_STACK.contains(&address) => format!(
-                "{cause} at {address:#x}, just below address 0, which is where the stack in linear memory overflows; \
-                 {STACK_REMEDY}"
-            ),
+            Some(address) if WRAPPED_STACK.contains(&address) => {
+                format!("{cause} at {address:#x}: the stack in linear memory has probably overflowed; {STACK_REMEDY}")
+            }
             Some(address) => format!("{cause} at {address:#x}"),
             None => format!(
-                "{cause}, from a bad pointer or an overflow of the stack in linear memory; if it is the stack, {STACK_REMEDY}"
+                "{cause}, from a bad pointer or an overflow of the stack in linear memory; if it is the stack, \
+                 {STACK_REMEDY}"
             ),
         };
     }

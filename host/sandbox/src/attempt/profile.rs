@@ -1,7 +1,7 @@
 //! Records where a guest spends its time, with wasmtime's profiler.
 //!
-//! That profiler needs the guest's store, which is out of reach while the guest waits. A wait is therefore recorded when
-//! it ends, and its times and its name are added when the profile is written. The format is described at
+//! That profiler needs the guest's store, which isn't accessible while the guest waits. A wait is therefore recorded
+//! when it ends, and its times and its name are added when the profile is written. The format is described at
 //! <https://github.com/firefox-devtools/profiler/blob/main/src/types/profile.ts>.
 
 use std::collections::BTreeMap;
@@ -76,8 +76,8 @@ impl Profiler {
         Ok(serde_json::to_writer(output, &profile)?)
     }
 
-    /// Attributes the time since the last call to the guest's current stack. `wait` names the host call that has taken
-    /// that time, if it was one that can wait.
+    /// Attributes the time since the previous observation to the guest's current stack. If that time was spent in a
+    /// host call that can wait, `wait` is its name.
     ///
     /// This is called whenever control passes between the guest and the host, which includes every epoch tick.
     pub(crate) fn observe(&self, store: impl AsContext, wait: Option<&'static str>) {
@@ -109,7 +109,7 @@ fn millis(duration: Duration) -> Value {
     (duration.as_secs_f64() * 1000.0).into()
 }
 
-/// wasmtime can demangle too, but without a limit on the work that a hostile name takes.
+/// Demangles the function names. wasmtime can do this too, but it doesn't limit the time spent on a hostile name.
 fn demangle(thread: &mut Value) -> Option<()> {
     for string in column(thread, "/stringArray")? {
         *string = readable(string.as_str()?).into();
@@ -173,7 +173,7 @@ fn add_string(thread: &mut Value, string: &str) -> Option<usize> {
     Some(strings.len() - 1)
 }
 
-/// Gives each marker its name and its start. wasmtime has written one row for its start and one for its end.
+/// Sets the name and start time of each marker. wasmtime writes two rows per marker, for its start and its end.
 fn complete_markers(thread: &mut Value, markers: &[Marker]) -> Option<()> {
     for (rows, marker) in column(thread, "/markers/startTime")?.chunks_mut(2).zip(markers) {
         rows[0] = millis(marker.start);

@@ -26,8 +26,8 @@ use crate::reuse::instance::{Instance, Key, Usage};
 use crate::services::Services;
 use crate::services::step_gate::StepGate;
 
-/// How long past its deadline an attempt's future is dropped. An epoch tick or a blocking call stops most guests with a
-/// backtrace, and this delay lets those come first.
+/// How long past its deadline an attempt's future is dropped. The delay gives an epoch tick or a blocking call time to
+/// stop the guest first, which produces a backtrace.
 const GRACE: Duration = Duration::from_millis(50);
 
 /// The minimum time allowed for renaming the `stdout` file, even past the deadline. A rename can't be undone, so it
@@ -189,7 +189,7 @@ impl Sandbox {
     }
 }
 
-/// Runs `work`, and adds to `computed` the time in which it occupies a thread.
+/// Runs `work`, and adds the time spent polling it to `computed`.
 fn timed<F: Future>(mut work: Pin<&mut F>, computed: &mut Duration) -> impl Future<Output = F::Output> {
     poll_fn(move |context| {
         let start = Instant::now();

@@ -81,10 +81,11 @@ pub(crate) struct Host {
 pub(crate) struct CopyLimit {
     /// The limit for a host call, and for a handler's result.
     pub(crate) usual: usize,
-    /// Set for a typed export, whose result must fit into its free memory instead: how many bytes of that memory each
-    /// copied byte can take.
+    /// The most bytes that the host allocates for each byte of a result that it copies. This is set only for a typed
+    /// export, whose result is limited by the guest's free memory instead of by `usual`.
     pub(crate) result_overhead: Option<usize>,
-    /// Set if any host call may be the one that passes that result: the same figure for the values of other calls.
+    /// Like `result_overhead`, for the arguments of other host calls. This is set only for an async typed export,
+    /// because the host call that passes its result can't be distinguished from the others.
     pub(crate) call_overhead: Option<usize>,
 }
 
@@ -92,7 +93,7 @@ impl CopyLimit {
     /// Returns the limit for a host call, if the guest has `room` bytes of free memory.
     pub(super) fn for_call(self, room: usize) -> usize {
         let Some((of_result, of_call)) = self.result_overhead.zip(self.call_overhead) else { return self.usual };
-        // A call gets more than the usual limit only if it would fit whatever it passes.
+        // A call may exceed the usual limit only if its values would fit into `room` regardless of their type.
         self.usual.max(room / of_call).min(room / of_result)
     }
 }
@@ -184,13 +185,14 @@ impl Host {
         self.attempt = Attempt { is_warm: true, ..attempt };
     }
 
-    /// Records that the guest is in a host call that can wait, for its profile and for the error of a timeout.
+    /// Records that the guest is in a host call that can wait, so that its profile and a timeout's error can name the
+    /// call.
     pub(crate) fn in_call(&mut self, name: &'static str) -> &mut Self {
         self.attempt.host_call = Some(HostCall(name));
         self
     }
 
-    /// Like [`in_call`](Self::in_call), for a call whose waiting is passed to [`BlockingCall::run`].
+    /// Like [`in_call`](Self::in_call), for a call that passes its future to [`BlockingCall::run`].
     pub(crate) fn begin_call(&mut self, name: &'static str) -> BlockingCall {
         let Attempt { output, deadline, .. } = &self.in_call(name).attempt;
         BlockingCall { name: HostCall(name), output: Arc::clone(output), deadline: *deadline }

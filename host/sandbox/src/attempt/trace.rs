@@ -53,8 +53,7 @@ pub(crate) async fn frames(error: &Error, debug_info: Option<&Arc<DebugInfo>>, h
     lines(shown) + &cut
 }
 
-/// Returns whether the innermost of `frames` has no name although its caller has. Linkers put such a function in front
-/// of an import.
+/// Returns whether the innermost frame has no name but its caller has one. Linkers generate such shims to call imports.
 fn is_shim(frames: &[Frame]) -> bool {
     let is_unnamed = |frame: &Frame| frame.name.starts_with(offsets::UNNAMED);
     matches!(frames, [innermost, caller, ..] if is_unnamed(innermost) && !is_unnamed(caller))
@@ -146,7 +145,7 @@ fn addresses(backtrace: &WasmBacktrace) -> Vec<Address> {
     backtrace.frames().iter().map(address).collect()
 }
 
-/// Returns where a frame of a stripped module is in the plugin's file.
+/// Formats a frame's offset in the plugin's file, if its module is stripped.
 fn offset(frame: &FrameInfo) -> Option<String> {
     let offset = offsets::in_file(frame.func_name()?, frame.func_offset()?)?;
     Some(format!("offset {offset:#x}"))

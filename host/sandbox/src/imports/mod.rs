@@ -52,7 +52,7 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     engine::add_to_linker(&mut linker)?;
     ReusableJobHandler::add_to_linker::<_, HasSelf<Host>>(&mut linker, |host| host)?;
 
-    // These two wait for the database.
+    // These two interfaces wait for the database, so link them again to record their calls.
     linker.allow_shadowing(true);
     queue::add_to_linker::<_, HasSelf<Host>>(&mut linker, |host| host.in_call("jobq:handler/queue"))?;
     workflow::add_to_linker::<_, HasSelf<Host>>(&mut linker, |host| host.in_call("jobq:handler/workflow"))?;

@@ -27,7 +27,7 @@ pub(crate) struct HostMemoryExceeded {
     limit: ByteSize,
 }
 
-/// The values of a typed export that don't fit into its memory limit.
+/// The error for a typed export whose arguments or return value don't fit into its memory limit.
 #[derive(Clone, Copy, Debug, Error)]
 pub(crate) enum ValuesExceedMemory {
     #[error("its arguments")]
@@ -126,8 +126,8 @@ impl Memory {
         self.peak = self.peak.max(self.used);
     }
 
-    /// Includes in the peak that a typed export's result takes this much [`room`](Self::room). It fitted when it was
-    /// copied, so this fails only if the guest has grown since, which it can while it cleans up.
+    /// Updates the peak for a typed export's result, which takes `bytes` of the [`room`](Self::room). The result fitted
+    /// when it was copied, so this fails only if the guest has since grown its memory while cleaning up.
     pub(crate) fn count_result(&mut self, bytes: usize) -> Result<(), ValuesExceedMemory> {
         if bytes > self.room() {
             return Err(ValuesExceedMemory::Result);

@@ -9,8 +9,8 @@ use thiserror::Error;
 /// its script, and JavaScript libraries expect to recurse several thousand calls deep.
 pub(crate) const GUEST_STACK: usize = 4 << 20;
 
-/// The most calls into one guest that can be in progress. A component blocks in one call at a time, so four nested
-/// components can block at once. The host needs one more call to pass values to them.
+/// The most calls into one guest that can be in progress. A component blocks in one call at a time, so this allows four
+/// nested components to block at once. The host needs one more call to pass values to them.
 const MAX_CALLS: u32 = 5;
 
 /// The calls that don't count against `memory`. Every guest needs two: its export, and its allocator during an import.

@@ -12,7 +12,7 @@ use crate::limits::parts::{CORE_INSTANCES, MEMORIES, TABLES};
 /// The size of a WebAssembly memory page, in bytes.
 pub(super) const PAGE: u64 = 64 << 10;
 
-/// The largest limits of any job type, which a sandbox is created for.
+/// The limits that a sandbox is sized for, which are the highest of any job type.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Capacity {
     /// In bytes.
@@ -23,7 +23,7 @@ pub(crate) struct Capacity {
 impl Capacity {
     pub(crate) const UNLIMITED: Self = Self { memory: u64::MAX, table_elements: u64::MAX };
 
-    /// Fails if a memory or a table that `wasm` defines is too large from the start.
+    /// Fails if the initial size of a memory or a table that `wasm` defines is too large.
     pub(crate) fn check_initial_sizes(self, wasm: &[u8]) -> Result<(), LoadError> {
         let mut pages = 0;
         let mut elements = 0;
@@ -57,7 +57,7 @@ impl Capacity {
     }
 }
 
-/// Counts the memories, tables and core instances of a valid component. This uses wasmtime's own plan for
+/// Fails if a valid component has too many memories, tables or core instances. This uses wasmtime's own plan for
 /// instantiating it, which includes the adapters between its parts.
 pub(super) fn check_parts(component: &[u8], features: WasmFeatures) -> Result<(), LoadError> {
     let tunables = Tunables::default_host();

@@ -1,6 +1,6 @@
 //! Takes a `.wasm` file through every check that doesn't need its compiled code, and rewrites it for the compiler.
 //!
-//! The checks take a small part of the time that compiling does. A hostile file can crash the calling process.
+//! The checks are much faster than compiling. A hostile file can crash the calling process.
 
 use serde::{Deserialize, Serialize};
 use wasmparser::{Parser, Payload, WasmFeatures};

@@ -83,8 +83,8 @@ fn convert<'a>(
     }
 }
 
-/// Returns the error for a core module without a `component-type` section, whose `missing` imports this host may well
-/// provide to a component.
+/// Returns the error for a core module that has `missing` imports and no `component-type` section. If it imports from a
+/// package that this host provides to components, the error says to embed its WIT.
 fn lacking(missing: MissingImports, imports: &[Import<'_>]) -> LoadError {
     match imports.iter().find(|import| bounds::has_package_of(import.module)) {
         Some(import) => LoadError::NoWorld(shown(import.module)),

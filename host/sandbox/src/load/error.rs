@@ -42,8 +42,8 @@ pub enum LoadError {
     NotWasm(String),
     /// A core module that is neither a program nor a handler.
     #[error(
-        "use its WASI command-line build, or, if it was built for a WIT world, {EMBED}. It is a core module with neither \
-         a `component-type` section nor `_start`, so jobq has nothing to call"
+        "use its WASI command-line build, or, if it was built for a WIT world, {EMBED}. It is a core module with \
+         neither a `component-type` section nor `_start`, so jobq has nothing to call"
     )]
     CoreModule,
     /// A core module that imports this interface of the component model, but doesn't describe its types.
@@ -109,8 +109,8 @@ pub enum LoadError {
     NewerFeature(String),
     /// One of the file's imports, streams or futures can carry more `flags` than the host may copy.
     #[error(
-        "pass those values as integers, because {carrier} can carry too many `flags`: a stream or list of them, or more \
-         than {limit}"
+        "pass those values as integers, because {carrier} can carry too many `flags`. The limit is {limit}, and a list \
+         or a stream of them always exceeds it"
     )]
     TooManyFlags {
         /// The import, or "a stream or future".
@@ -181,7 +181,9 @@ pub enum LoadError {
         limit: u64,
     },
     /// The component has more memories, tables or core instances than a slot has room for.
-    #[error("compose it of fewer parts, because it has {count} {what}, and a plugin can have at most {limit}")]
+    #[error(
+        "use fewer {what}, or compose it of fewer parts: it has {count} {what}, and a plugin can have at most {limit}"
+    )]
     TooManyParts {
         /// `memories`, `tables` or `core instances`.
         what: String,
@@ -190,11 +192,11 @@ pub enum LoadError {
         /// How many it may have.
         limit: u32,
     },
-    /// The file exceeds another of the fixed limits, which the text names.
+    /// The file exceeds some other fixed limit, which the string describes.
     #[error("it exceeds the limits for a handler: {0}")]
     TooLarge(String),
     /// The system had no memory left while the file was compiled or loaded.
-    #[error("the system had no memory left to load it; to try again, copy or touch the file")]
+    #[error("the system had no memory left to load it")]
     HostOutOfMemory,
     /// The file has passed jobq's checks, but wasmtime can't compile or load it.
     #[error("wasmtime cannot compile or load it: {0}")]

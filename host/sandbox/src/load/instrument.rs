@@ -104,7 +104,7 @@ fn refuse_shared_memory(payload: &Payload<'_>) -> Result<(), LoadError> {
 struct Rewriter {
     current: Vec<u8>,
     parents: Vec<Vec<u8>>,
-    /// The bodies that the open code section still lacks.
+    /// The number of function bodies that remain to be added to the open code section.
     missing_bodies: u32,
 }
 

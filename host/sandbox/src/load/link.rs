@@ -29,7 +29,8 @@ use crate::typed::exports::ExportError;
 
 type Link = fn(InstancePre<Host>, &str) -> wasmtime::Result<Entry>;
 
-/// How the names of the interfaces that jobq calls by default start, and how each is linked. The first match wins.
+/// The interfaces that jobq calls by default: the prefix of each name, and the function that links it. The first match
+/// wins.
 ///
 /// An HTTP handler takes precedence over `run`, because some toolchains give it an empty main function. WASI 0.3 takes
 /// precedence over 0.2 for the same reason.
@@ -42,7 +43,7 @@ const STANDARD_EXPORTS: [(&str, Link); 6] = [
     ("wasi:cli/run@0.2.", program_entry),
 ];
 
-/// Returns whether jobq calls the exported `interface` of a plugin whose job type has no `export`.
+/// Returns whether `interface` is one that jobq calls by default, when a job type has no `export`.
 pub(super) fn is_standard_export(interface: &str) -> bool {
     STANDARD_EXPORTS.iter().any(|(prefix, _)| interface.starts_with(prefix))
 }

@@ -1,21 +1,21 @@
 //! Finds a stack frame of a stripped module in the plugin's file, so that a tool can map it to a source line.
 //!
-//! wasmtime's offsets refer to the instrumented code, and the daemon keeps neither that nor the file. So a function
-//! without a name gets one that says where it was in the file, and where code was inserted into it. Names are stored
-//! with the compiled code.
+//! wasmtime's offsets refer to the instrumented code, and the daemon keeps neither that nor the file. Each function of
+//! a stripped module therefore gets a generated name, which records its offset in the file and where code was inserted
+//! into it. Names are stored with the compiled code.
 
 use std::fmt::Write as _;
 
 use wasm_encoder::{NameMap, NameSection};
 use wasmparser::{KnownCustom, Name, Payload, TypeRef};
 
-/// How the name of a function starts if its module had no names.
+/// The prefix of the generated name of a function whose module had no names.
 pub(crate) const UNNAMED: &str = "<wasm function ";
 
 /// The encoding of `loop end`, which instrumenting inserts. It does nothing but make wasmtime check the epoch.
 pub(super) const EMPTY_LOOP: [u8; 3] = [0x03, 0x40, 0x0b];
 
-/// What the plugin's file is, and therefore what offsets are relative to.
+/// The kind of the plugin's file, which determines what offsets are relative to.
 #[derive(Clone, Copy)]
 pub(super) enum Origin {
     Component,
@@ -34,7 +34,7 @@ pub(super) struct GeneratedNames {
 }
 
 impl GeneratedNames {
-    /// Starts on a module at `start` in its component.
+    /// Creates a collector for the module at offset `start` in its component.
     pub(super) fn new(start: usize, origin: Origin) -> Self {
         let base = match origin {
             Origin::Component => 0,
@@ -58,7 +58,8 @@ impl GeneratedNames {
         }
     }
 
-    /// Names the next function. Its body was at `start` in the component, and has an empty loop at each of `insertions`.
+    /// Names the next function. Its body was at `start` in the component, and has an empty loop at each of
+    /// `insertions`.
     pub(super) fn add(&mut self, start: usize, insertions: &[usize]) {
         let mut name = format!("{UNNAMED}{}> {}", self.next_index, start - self.base);
         for insertion in insertions {
@@ -85,8 +86,8 @@ pub(crate) fn split(name: &str) -> Option<(&str, &str)> {
     Some(name.split_at(end + 1))
 }
 
-/// Returns the offset in the plugin's file of the instruction at `offset` in the instrumented function with this
-/// generated `name`. An inserted loop belongs to the instruction after it.
+/// Converts an `offset` in an instrumented function to an offset in the plugin's file, using the function's generated
+/// `name`. An inserted loop maps to the instruction after it.
 pub(crate) fn in_file(name: &str, offset: usize) -> Option<usize> {
     let mut numbers = split(name)?.1.split_ascii_whitespace().map_while(|number| number.parse::<usize>().ok());
     let start = numbers.next()?;

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use crate::limits::Metering;
 use crate::script::variables::Variables;
 
-/// How a plugin is loaded. A [`Metering`] converts to options that refuse unknown imports, and have no
-/// export or variables.
+/// How a plugin is loaded. A [`Metering`] converts to options that refuse unknown imports and have no export or
+/// variables.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LoadOptions {
     /// The engine to compile for.

@@ -11,7 +11,7 @@ const EXTENSIONS: WasmFeatures = WasmFeatures::EXCEPTIONS
     .union(WasmFeatures::MEMORY64)
     .union(WasmFeatures::WIDE_ARITHMETIC);
 
-/// How drafts of WASI 0.3 began the names of asynchronous functions. No feature makes such a name valid.
+/// The prefix that drafts of WASI 0.3 gave to the names of asynchronous functions. No feature makes such a name valid.
 const DRAFT_NAME: &str = "[async";
 
 /// Validates `component` for an engine with `features`.

@@ -75,7 +75,7 @@ pub enum LoadFileError {
     Panicked(String),
 }
 
-/// An invalid file has the same error whether or not the compiler was the first to see it.
+/// An invalid file gets the same error whether the compiler or another check refused it.
 impl From<CompileError> for LoadFileError {
     fn from(error: CompileError) -> Self {
         match error {

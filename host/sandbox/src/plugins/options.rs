@@ -59,7 +59,8 @@ pub struct TypeOptions {
 }
 
 impl TypeOptions {
-    /// Returns options that select the file by the type's name, refuse unknown imports and have no export, pin or variables.
+    /// Returns options that select the file by the type's name, refuse unknown imports and have no export, pin or
+    /// variables.
     pub fn new(metering: Metering) -> Self {
         let variables = Variables::default();
         Self { file: None, metering, unknown_imports: UnknownImports::Refuse, export: None, pin: None, variables }

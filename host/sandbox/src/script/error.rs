@@ -11,7 +11,7 @@ pub enum ScriptError {
     /// The file has nothing but white space.
     #[error("the file is empty")]
     Empty,
-    /// The script's job type has `export`.
+    /// The script's job type sets `export`, which only a component supports.
     #[error(transparent)]
     Export(crate::ExportError),
     /// The engine found a mistake in the script. The message names the file and the line.

@@ -30,7 +30,8 @@ pub(super) struct Arguments {
 /// Why a payload can't be converted.
 #[derive(Debug)]
 pub(super) enum PayloadError {
-    /// The value at `path`, such as `.sizes[2].width`, doesn't fit its type. `problem` continues the sentence.
+    /// The value at `path`, such as `.sizes[2].width`, doesn't fit its type. The message is the path followed by
+    /// `problem`.
     Mismatch { path: String, problem: String },
     /// The arguments would take too much memory.
     TooLarge,
@@ -38,7 +39,7 @@ pub(super) enum PayloadError {
 
 type Result<T> = std::result::Result<T, PayloadError>;
 
-/// Converts `payload` to the values of `parameters`, which may take `max_size` bytes.
+/// Converts `payload` to the values of `parameters`, which may take at most `max_size` bytes.
 pub(super) fn arguments(payload: &str, parameters: &Fields, max_size: usize) -> Result<Arguments> {
     let mut reader = Reader { size: 0, max_size };
     let payload = payload.trim_ascii();
@@ -226,8 +227,9 @@ fn only_field(json: &str) -> Option<(String, &str)> {
     read.ok().and(field)
 }
 
-/// Calls `visit` with the name and the text of each field of an object, or with `""` and each item of an array, and
-/// adds the part to the path of an error. The parts aren't collected, because that would take memory that isn't counted.
+/// Calls `visit` with the name and JSON text of each field of an object, or each item of an array. An item's name is
+/// `""`. If `visit` fails, the field or index is added to the error's path. The parts aren't collected, because that
+/// would take memory that isn't counted.
 fn for_each_part<'a>(json: &'a str, visit: impl FnMut(&str, &'a str) -> Result<()>) -> Result<()> {
     let mut parts = Parts { visit, error: None };
     let parsed = serde_json::Deserializer::from_str(json).deserialize_any(&mut parts);
@@ -326,7 +328,7 @@ fn expected(ty: &Type) -> String {
 
 fn object_with(fields: &Fields) -> String {
     if fields.is_empty() {
-        return "`{}`, because the function has no parameters".to_owned();
+        return "an empty object, because the function has no parameters".to_owned();
     }
     format!("an object with {}", listed(fields.keys().map(|name| format!("`{}`", shortened(name)))))
 }

@@ -103,7 +103,7 @@ impl TypedExport {
     }
 
     /// A synchronous function's result is copied after it has returned. An asynchronous one passes its result to a host
-    /// call, which can't be told from other calls.
+    /// call, which can't be distinguished from other host calls.
     fn copy_limit(&self, usual: usize) -> CopyLimit {
         let call_overhead = self.is_async().then_some(MAX_OVERHEAD_WITHOUT_FLAGS);
         CopyLimit { usual, result_overhead: Some(self.result_overhead), call_overhead }
@@ -135,7 +135,7 @@ impl TypedExport {
                 accessor.with(|mut store| {
                     let host = store.get();
                     match finish(host, results, &signature, overhead)? {
-                        // It counts even if other tasks run into the time limit.
+                        // This outcome is used even if other tasks then reach the time limit.
                         GuestReturn::Handler(returned) => host.attempt.returned = Some(returned),
                         refused => return Ok(Some(refused)),
                     }

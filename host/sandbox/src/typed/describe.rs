@@ -17,7 +17,7 @@ pub struct Function {
     pub signature: String,
     /// The definitions of the named types in the signature, such as `enum format { png, jpeg }`.
     pub types: Vec<String>,
-    /// A payload that fits its parameters, or why it can't be called.
+    /// An example payload, or the reason why the function can't be called.
     pub example: Result<String, Uncallable>,
 }
 
@@ -83,7 +83,7 @@ struct Printer<'a> {
     names: &'a [TypeName],
     interface: Option<&'a str>,
     definitions: Vec<String>,
-    /// The bytes of text so far. A nested type counts at each level.
+    /// The bytes of text written so far. A nested type's text is counted again at each level.
     written: usize,
 }
 

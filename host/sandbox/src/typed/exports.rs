@@ -12,11 +12,11 @@ use crate::load::missing_imports::shown;
 /// An error lists at most this many functions.
 const MAX_LISTED: usize = 30;
 
-/// It examines at most this many to find them, because each signature can be large.
+/// At most this many functions are examined to build that list, because each signature can be large.
 const MAX_EXAMINED: usize = 100;
 
-/// The functions that Wizer and componentize-py call to take their snapshot, and leave exported. They aren't part of the
-/// interface that the author has written.
+/// The functions that Wizer and componentize-py call before they take a snapshot. They remain exported, but aren't part
+/// of the interface that the author has written.
 const INITIALISERS: [(Option<&str>, &str); 2] = [(None, "wizer-initialize"), (Some("exports"), "init")];
 
 /// Why no function of a component can be called as a typed export.
@@ -24,7 +24,7 @@ const INITIALISERS: [(Option<&str>, &str); 2] = [(None, "wizer-initialize"), (So
 pub enum ExportError {
     /// The component exports no function.
     #[error(
-        "build it for a world that exports a function, such as `job-handler` of wit/, or as a program with a main \
+        "build it for a world that exports a function, such as `job-handler` in wit/, or as a program with a main \
          function. It exports no function, so jobq has nothing to call"
     )]
     NoFunction,
@@ -32,7 +32,10 @@ pub enum ExportError {
     #[error("set `export` for its job type to the function that jobs should call: {0}")]
     Ambiguous(Choices),
     /// `export` matches no function.
-    #[error("change `export` for its job type, because it doesn't export `{}`. It can be {choices}", shown(.wanted))]
+    #[error(
+        "change `export` for its job type, because the component doesn't export `{}`. Choose one of {choices}",
+        shown(.wanted)
+    )]
     NotFound {
         /// The value of `export`.
         wanted: String,
@@ -168,7 +171,7 @@ pub(super) fn select<'a>(
     }
 }
 
-/// Returns the function whose full name is `wanted`, or else all that it matches.
+/// Returns the function whose full name is `wanted`, or else every function that `wanted` matches.
 fn named<'a>(functions: Vec<Export<'a>>, wanted: &str) -> Result<Vec<Export<'a>>, ExportError> {
     let (interface, name) = match wanted.split_once('#') {
         Some((interface, name)) => (Some(interface), name),

@@ -1,8 +1,8 @@
 //! The host memory that wasmtime's dynamic values take.
 //!
 //! Every item of a list is a whole `Val`, even if it is one byte in the guest. While wasmtime copies a result, it
-//! counts bytes against its limit per call, but version 48 leaves out names' allocations and spare capacity. No upstream
-//! report is known. `overhead` can go once wasmtime counts what it allocates.
+//! counts bytes against its limit per call, but version 48 doesn't count the allocations for names, or spare capacity.
+//! No upstream report is known. `overhead` can be removed once wasmtime counts what it allocates.
 
 use wasmtime::component::Val;
 
@@ -14,11 +14,12 @@ pub(super) const VALUE: usize = size_of::<Val>();
 /// The most bytes that the allocator adds to an allocation.
 const ALLOCATION: usize = 32;
 
-/// The highest [`overhead`] of a type without a list of `flags`, which only a function's own signature can have.
+/// The highest [`overhead`] of a type without a list of `flags`. Only a typed export's signature can contain such a
+/// list, because the loader refuses it in imports, streams and futures.
 pub(super) const MAX_OVERHEAD_WITHOUT_FLAGS: usize = 8;
 
-/// Returns the bytes that `value` takes itself and allocates, without the values inside it. Its vectors must have no
-/// spare capacity.
+/// Returns the size of `value` and its own allocations in bytes, excluding the values inside it. Its vectors must have
+/// no spare capacity.
 pub(super) fn shallow_size(value: &Val) -> usize {
     let text = |text: &String| size_of::<String>() + ALLOCATION + text.len();
     VALUE
@@ -49,11 +50,11 @@ pub(super) fn counted_size(value: &Val) -> usize {
 
 /// Returns the most bytes that wasmtime allocates for each byte that it counts, when it copies a value of this type.
 ///
-/// Only strings and the items of lists matter, because the size of a signature limits the rest.
+/// Only strings and the items of lists matter, because the limit on a signature's size bounds everything else.
 pub(super) fn overhead(ty: &Type) -> usize {
     match ty {
         Type::List(item) => overhead_of_item(item),
-        // A guest's strings can be in Latin-1, which takes up to twice the bytes as UTF-8.
+        // A guest's strings can be in Latin-1, and converting them to UTF-8 can double their size.
         Type::String => 2,
         _ => highest_inside(ty, overhead),
     }

@@ -110,8 +110,8 @@ impl Type {
         matches!(self, Self::Option(_))
     }
 
-    /// Returns whether this is `job-error` of `jobq:handler/types`. A compiled component's types have shapes, but no
-    /// identity.
+    /// Returns whether this is `job-error` of `jobq:handler/types`. The types of a compiled component are structural,
+    /// so this compares the cases.
     pub(super) fn is_job_error(&self) -> bool {
         let millis = || Self::Integer(Integer { is_signed: false, bits: 64 });
         let delayed_retry = Fields::from([("message".to_owned(), Self::String), ("after-ms".to_owned(), millis())]);

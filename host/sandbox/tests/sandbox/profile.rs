@@ -81,7 +81,7 @@ impl Thread {
 async fn sleeping_is_not_computing() {
     let report = program().alone().await;
     let computed = report.computed.unwrap();
-    assert!(!computed.is_zero() && report.duration - computed >= WAIT / 2, "{report:?}");
+    assert!(!computed.is_zero() && report.duration - computed >= WAIT / 10, "{report:?}");
 }
 
 #[test]

@@ -212,7 +212,7 @@ async fn an_overflow_of_the_stack_in_linear_memory_is_told_from_a_bad_pointer() 
         wat::parse_str(text).unwrap()
     };
     let overflow = trap_of(&program("(i32.store (global.get $sp) (i32.const 1)) (call $recurse)")).await;
-    assert!(overflow.contains("where the stack in linear memory overflows; recurse less"), "{overflow}");
+    assert!(overflow.contains("the stack in linear memory has probably overflowed; recurse less"), "{overflow}");
     let endless = trap_of(&program("(call $recurse) (nop)")).await;
     assert!(endless.ends_with("more times\n  (only the innermost 32 frames are recorded)"), "{endless}");
     let large =

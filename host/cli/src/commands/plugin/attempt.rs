@@ -197,12 +197,12 @@ impl Setup<'_> {
         })
     }
 
-    /// Returns the handle for an attempt, and the file for its profile if one is wanted. The file is created first, so
-    /// that a wrong path doesn't cost the attempt.
+    /// Returns the handle for an attempt, and the file for its profile if one is wanted. The file is created now, so
+    /// that a wrong path is reported before the attempt runs.
     fn handle(&self) -> anyhow::Result<(Arc<AttemptHandle>, Option<BufWriter<File>>)> {
         let Some(path) = self.profile else { return Ok((Arc::default(), None)) };
         let Some(profiler) = self.version.plugin().profiler(self.job_type.as_str()) else {
-            let failure = Failure::usage("`--profile` is for compiled plugins: a script's would show only its engine");
+            let failure = Failure::usage("a script cannot be profiled, because its profile would show only its engine");
             return Err(failure.hint("call the script's handler under the profiler of Node or Python instead").into());
         };
         let file = File::create(path).with_context(|| format!("cannot write `{}`", path.display()))?;

@@ -178,7 +178,7 @@ fn publish(built: &mut Built, plugin: &PluginFile, sandbox: &Sandbox, cache: &Ca
     Ok(!is_reused)
 }
 
-/// Checks that a file still has the function of each other job type that it serves.
+/// Checks that a file still exports the functions that its other job types call.
 fn check_other_exports(built: &Built, plugin: &PluginFile, sandbox: &Sandbox, cache: &Cache) -> anyhow::Result<()> {
     let name = built.file.file_name().unwrap_or_default().to_string_lossy();
     let plugins = &plugin.settings.plugins;

@@ -77,7 +77,7 @@ struct Function {
     signature: String,
     /// The definitions of the named types in the signature.
     types: Vec<String>,
-    /// The text of a payload that fits; null if jobq can't call the function.
+    /// An example payload, as JSON text; null if jobq can't call the function.
     example: Option<String>,
     /// Why jobq can't call the function.
     problem: Option<String>,
@@ -148,8 +148,8 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     }
 }
 
-/// Loads a file that was refused for its imports or its `export` with settings that accept it, so that its
-/// functions and imports can be shown.
+/// If a file was refused because of its imports or its `export`, loads it again with settings that accept it, so that
+/// its functions and imports can be shown.
 fn load_leniently(file: &PluginFile, error: &LoadFileError, sandbox: &Sandbox, cache: &Cache) -> Option<Version> {
     if !matches!(error, LoadFileError::Invalid(LoadError::MissingImports(_) | LoadError::Export(_))) {
         return None;

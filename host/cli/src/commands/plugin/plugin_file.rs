@@ -38,9 +38,9 @@ pub(super) struct PluginFile {
     deployed: Option<DeployedCopy>,
 }
 
-/// What goes with the code of a deployed type.
+/// The temporary copy of a deployed type's code, and the settings for loading it.
 struct DeployedCopy {
-    /// The directory of the copy, which is deleted with it.
+    /// The directory that holds the copy. It is deleted on drop.
     _dir: TempDir,
     /// The settings that decide whether the code loads, and which function is called.
     export: Option<String>,
@@ -55,7 +55,8 @@ impl PluginFile {
         Ok(Self { file: args.file.clone(), job_type, settings, type_options, deployed: None })
     }
 
-    /// Like [`of`](Self::of), but a file that serves only other types than its own name gets the first of those.
+    /// Like [`of`](Self::of), but if the settings have no job type with the file's name, uses the first type that the
+    /// file serves.
     pub(super) fn as_served(args: &FileArgs, context: &Context) -> anyhow::Result<Self> {
         let settings = context.settings()?;
         let name = args.file.file_name().unwrap_or_default().to_string_lossy();

@@ -27,7 +27,7 @@ const MAX_LINES: usize = 10;
 /// A path in the log is truncated to this many bytes.
 const MAX_PATH: usize = 200;
 
-/// How Python says that it can't find a module, or the module of a codec.
+/// Parts of Python's error messages for a missing module and a missing codec.
 const PYTHON_IMPORT_ERRORS: [&str; 2] = ["No module named", "unknown encoding"];
 
 /// The file operations and follow-up jobs that one attempt was denied, which are logged when it ends. Denied network
@@ -155,7 +155,7 @@ impl Denials {
         if self.has_more {
             output.deny(format!("denied more than is listed here: the log keeps {MAX_LINES} denials of each kind"));
         }
-        // The path alone proves nothing, because Python also looks for modules to print any traceback.
+        // The path alone proves nothing, because Python also looks for modules whenever it prints a traceback.
         if let Some(path) = &self.python_module
             && PYTHON_IMPORT_ERRORS.iter().any(|words| error.contains(words))
         {

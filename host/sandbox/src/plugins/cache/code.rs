@@ -69,8 +69,8 @@ impl Compiled {
     ///
     /// # Errors
     ///
-    /// Fails if the sandbox can't run the code. `wasm`, which it was compiled from, is then searched for the reason,
-    /// because cached code may have been checked against higher limits.
+    /// Fails if the sandbox can't run the code. Cached code may have been checked against higher limits, so this then
+    /// checks `wasm`, the file that it was compiled from, to find the reason.
     pub(crate) fn load(&mut self, sandbox: &Sandbox, metering: Metering, wasm: &[u8]) -> Result<Component, LoadError> {
         let engine = sandbox.engine(metering)?;
         self.load_mapped(engine).or_else(|_| self.load_copied(engine)).or_else(|error| {

@@ -63,7 +63,7 @@ pub(crate) enum Task {
 /// Why a component can't be compiled.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Refusal {
-    /// Its compiled code would cost too much, for this reason.
+    /// The compiled code exceeds its budget, for this reason.
     OverBudget(String),
     Invalid(LoadError),
 }
