@@ -12,4 +12,5 @@ pub(crate) mod run;
 pub(crate) mod state;
 pub(crate) mod tasks;
 pub(crate) mod trace;
+pub(crate) mod trap;
 pub(crate) mod turns;

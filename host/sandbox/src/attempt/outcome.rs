@@ -1,19 +1,18 @@
 //! The outcomes of an attempt, and the only place that converts wasmtime's results and traps into them.
 
-use std::ops::Range;
 use std::str::Utf8Error;
 use std::time::Duration;
 
 use bytesize::ByteSize;
 use wasmtime::component::{ResourceTableError, Val};
-use wasmtime::{GcHeapOutOfMemory, ThrownException, Trap, WasmBacktrace};
+use wasmtime::{GcHeapOutOfMemory, Trap, WasmBacktrace};
 use wasmtime_wasi::I32Exit;
 
 use super::call::Kind;
 use super::halt::{HostCall, Interrupt};
 use super::request::{NoResponse, Response};
 use super::state::CopyLimit;
-use super::trace;
+use super::{trace, trap};
 use crate::bindings::jobq::handler::types::{DelayedRetry, JobError};
 use crate::command::Command;
 use crate::imports::files::gate::NoTmp;
@@ -31,20 +30,8 @@ use crate::services::steps::Refusal;
 // Match on the types once they are exported.
 const TOO_MANY_HANDLES: &str = "store handle limit exceeded";
 const TOO_MUCH_DATA: &str = "too much data is being copied";
-const FAULT_ADDRESS: &str = "memory fault at wasm address 0x";
-
-/// The addresses within 256 MiB of 2³². The stack in linear memory grows down towards address 0, so the stack pointer
-/// wraps around to these addresses when it overflows.
-const WRAPPED_STACK: Range<u64> = 0xf000_0000..0x1_1000_0000;
-
-const STACK_REMEDY: &str =
-    "recurse less, move large variables to the heap, or link with a larger stack (`-z stack-size=BYTES`)";
 
 const USE_STDOUT: &str = "set `stdout` in jobq.toml to write the output to a file";
-
-/// The remedy for a guest that can't wait for async WASI 0.3 functions.
-pub(crate) const ASYNC_REMEDY: &str =
-    "build it for the world `async-job-handler`, or as a command or service for WASI 0.3";
 
 /// When an HTTP handler responds with an error status, the job's error quotes at most this many bytes of the body.
 const SHOWN_BODY: usize = 4 << 10;
@@ -535,7 +522,7 @@ impl EndedAttempt<'_> {
     /// stack. Stderr is included because many languages print their own trace there.
     fn trap_message(&self, error: &wasmtime::Error) -> String {
         let tail = self.output.stderr_tail();
-        let cause = explained(error);
+        let cause = trap::explained(error);
         let frames = self.frames;
         if tail.is_empty() { format!("{cause}{frames}") } else { format!("{tail}\n{cause}{}", trace::named(frames)) }
     }
@@ -547,48 +534,6 @@ impl EndedAttempt<'_> {
             (message, more) => format!("{message}… ({more} more bytes)"),
         }
     }
-}
-
-/// Returns the cause of a trap, with advice for the handler's author where wasmtime's message gives none.
-fn explained(error: &wasmtime::Error) -> String {
-    if error.is::<ThrownException>() {
-        return "it threw an uncaught exception".to_owned();
-    }
-    if error.downcast_ref() == Some(&Trap::CannotBlockSyncTask) {
-        return format!("it tried to wait for an asynchronous function, but its export is synchronous; {ASYNC_REMEDY}");
-    }
-    let cause = error.root_cause().to_string();
-    if error.downcast_ref() == Some(&Trap::MemoryOutOfBounds) {
-        return match fault_address(error) {
-            Some(address) if WRAPPED_STACK.contains(&address) => {
-                format!("{cause} at {address:#x}: the stack in linear memory has probably overflowed; {STACK_REMEDY}")
-            }
-            Some(address) => format!("{cause} at {address:#x}"),
-            None => format!(
-                "{cause}, from a bad pointer or an overflow of the stack in linear memory; if it is the stack, \
-                 {STACK_REMEDY}"
-            ),
-        };
-    }
-    // Interpreters resume from a snapshot taken when the component was built, but handles that were open during the
-    // build no longer exist.
-    if cause.contains("unknown handle index") {
-        format!(
-            "{cause}: a file or socket that was opened while the component was built is not open in an attempt; \
-             open it in the handler, not at the top of a module"
-        )
-    } else {
-        cause
-    }
-}
-
-/// Returns the address of an access that was out of bounds. It is unknown if compiled code has checked the bounds
-/// itself, as for `memory.fill`.
-fn fault_address(error: &wasmtime::Error) -> Option<u64> {
-    error.chain().find_map(|cause| {
-        let text = cause.to_string();
-        u64::from_str_radix(text.strip_prefix(FAULT_ADDRESS)?.split(' ').next()?, 16).ok()
-    })
 }
 
 fn not_utf8(what: &str, error: Utf8Error) -> GuestOutcome {
