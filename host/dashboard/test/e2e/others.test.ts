@@ -21,7 +21,7 @@ test('a job shows where its time went, and its type how close it came to its lim
   await expect(page.locator('.timeline')).toContainText(/computed .+ · waited /);
   await page.goto('/#/types?type=flaky');
   const peaks = page.locator('section', { has: page.getByRole('heading', { name: /^Most used by one attempt/ }) });
-  await expect(peaks).toContainText(/Time.+ of 30 ?s.*Fuel.+ of 1T.*Memory.+ of 128 MiB/, { timeout: 60_000 });
+  await expect(peaks).toContainText(/Time.+ of 2m.*Fuel.+ of 1T.*Memory.+ of 128 MiB/, { timeout: 60_000 });
 });
 
 test('a schedule is run now, paused and resumed', async ({ page }) => {
