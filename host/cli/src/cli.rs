@@ -8,15 +8,16 @@ use jobq_config::{credentials, suggest};
 use jobq_daemon::api::jobs::change;
 use jobq_sandbox::plugins::Precompiled;
 
+use crate::client::DaemonUrl;
 use crate::commands::{
     backup, bench, cancel, check, cleanup, completions, dead, delete, demo, deploy, deployment, dev, edit, engine,
     enqueue, health, import, init, limits, list, logs, man, many, migrate, move_queue, pause, plugin, reload, resume,
     retry, run, schedule, schema, show, signal, status, token, top, types, wait, why,
 };
 use crate::context::{Context, Global};
-use crate::exit::Code;
+use crate::exit::{self, Code, Failure};
 use crate::print::log::{self, LogFormat};
-use crate::{compiler, exit, help};
+use crate::{compiler, help};
 
 /// A background job queue on SQLite or PostgreSQL, with sandboxed WebAssembly handlers
 #[derive(Debug, Parser)]
@@ -35,7 +36,8 @@ Examples:
   jobq run                                       # start the daemon
   jobq enqueue process_csv @request.json --wait  # run a job and print its result
   jobq list --status dead                        # list jobs that failed permanently
-  jobq retry --type process_csv                  # retry the dead jobs of a type";
+  jobq retry --type process_csv                  # retry the dead jobs of a type
+  jobq status --url https://jobs.example.com     # ask a daemon, with the token in JOBQ_TOKEN";
 
 #[derive(Debug, Subcommand)]
 enum Command {
@@ -256,11 +258,31 @@ fn suggest_wait_timeout(error: &mut clap::Error) {
     }
 }
 
+/// Refuses a URL for a command that would ignore it, and act on another queue than the user means.
+fn check_url(command: &Command, context: &Context) -> Result<(), Failure> {
+    let Some(DaemonUrl { source, .. }) = context.url() else { return Ok(()) };
+    match command {
+        Command::Backup(_) | Command::Cleanup(_) | Command::Import | Command::Migrate | Command::Move(_) => {
+            let failure =
+                Failure::usage(format!("this command needs the database itself, but {source} names a daemon"));
+            Err(failure.hint("run it on a host that can open the database, with `--url=` to ignore the URL"))
+        }
+        // A daemon often shares its environment with its clients, so these ignore the variable.
+        Command::Run(_) | Command::Dev(_) | Command::Demo(_) | Command::Bench(_) | Command::Check(_)
+            if source == "--url" =>
+        {
+            Err(Failure::usage("this command works on this machine, and doesn't take `--url`"))
+        }
+        _ => Ok(()),
+    }
+}
+
 fn dispatch(
     command: Command,
     context: &Context,
     listening: Option<anyhow::Result<run::Listening>>,
 ) -> anyhow::Result<Code> {
+    check_url(&command, context)?;
     match command {
         Command::Run(args) => run::run(&args, listening.unwrap_or_else(run::Listening::start)?, context),
         Command::Dev(args) => dev::run(&args, context),

@@ -1,20 +1,22 @@
-//! The settings, store and runtime that commands share.
+//! The settings, queue and runtime that commands share.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
-use std::sync::{Arc, Once};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use jobq_config::{ConfigError, Environment, Location, Problem, Scope, Settings};
-use jobq_daemon::api::fleet::known_types::NO_SETTINGS;
+use jobq_daemon::api::fleet::known_types::{NO_SETTINGS, known_types};
+use jobq_daemon::server::InProcess;
 use jobq_queue::{JobType, OpenError, OpenMode, Store, TypePattern};
 use parking_lot::Mutex;
 
 use crate::args::parse;
+use crate::client::{Client, DaemonUrl, Remote};
 use crate::exit::{Code, Failure};
 use crate::print::output::{self, Format};
-use crate::{endpoint, sys};
+use crate::sys;
 
 /// How long a command waits for another process to release the database lock.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -32,6 +34,9 @@ pub(crate) struct Global {
     /// The settings file [default: jobq.toml] [env: JOBQ_CONFIG]
     #[arg(long, global = true, value_name = "FILE", value_parser = parse::file(), help_heading = "Global options")]
     pub(crate) config: Option<PathBuf>,
+    /// The daemon to act on; `--url=` uses the database in the settings instead [env: JOBQ_URL]
+    #[arg(long, global = true, value_name = "URL", help_heading = "Global options")]
+    pub(crate) url: Option<String>,
     /// The output format: `table`, `json` (one document) or `ndjson` (one object per line)
     #[arg(
         short,
@@ -46,6 +51,21 @@ pub(crate) struct Global {
     pub(crate) output: Format,
 }
 
+/// What a command does with the queue. This decides how the database is opened if there is no URL.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    Read,
+    /// Like `Read`, for a command that reports problems in the settings itself.
+    ReadQuietly,
+    Write,
+    /// Like `Write`, for a command that reports problems in the settings itself.
+    WriteQuietly,
+    /// Like `Write`, for a command whose result depends on the settings of job types.
+    WriteByType,
+    /// Like `WriteByType`, but a project's queue is created if it is missing.
+    Create,
+}
+
 /// The state that is passed to every command.
 #[derive(Clone)]
 pub(crate) struct Context {
@@ -54,13 +74,11 @@ pub(crate) struct Context {
     /// reopens the store to free disk space, and the space of a deleted write-ahead log isn't freed while an earlier
     /// store still has that file open.
     to_close: Arc<Mutex<Option<Arc<dyn Store>>>>,
-    /// Ensures that the warning about `JOBQ_URL` is printed at most once.
-    url_check: Arc<Once>,
 }
 
 impl Context {
     pub(crate) fn new(global: Global) -> Self {
-        Self { global, to_close: Arc::default(), url_check: Arc::new(Once::new()) }
+        Self { global, to_close: Arc::default() }
     }
 
     /// Returns the output format.
@@ -97,7 +115,7 @@ impl Context {
 
     /// Like [`queue_settings`](Self::queue_settings), but also fails on a syntax error, which would hide the settings
     /// of job types.
-    pub(crate) fn settings_of_types(&self) -> anyhow::Result<Settings> {
+    fn settings_of_types(&self) -> anyhow::Result<Settings> {
         let (settings, problems) = self.load_valid_parts()?;
         if problems.iter().any(|problem| *problem.scope() == Scope::Queue) {
             ConfigError::unless_empty(problems.clone())?;
@@ -128,27 +146,60 @@ impl Context {
         settings.with_secrets_of_none_but(job_type).with_secrets(|name| std::env::var_os(name))
     }
 
+    /// Returns the value of an environment variable, unless it is unset or blank.
+    fn variable(&self, name: &str) -> Option<String> {
+        let value = std::env::var_os(name)?.to_string_lossy().trim().to_owned();
+        if value.is_empty() { None } else { Some(value) }
+    }
+
+    /// Returns the daemon that `--url` or else `JOBQ_URL` names. An empty value names none.
+    pub(crate) fn url(&self) -> Option<DaemonUrl> {
+        match self.global.url.as_deref() {
+            Some("") => None,
+            Some(text) => Some(DaemonUrl { text: text.to_owned(), source: "--url" }),
+            None => Some(DaemonUrl { text: self.variable("JOBQ_URL")?, source: "JOBQ_URL" }),
+        }
+    }
+
+    /// Returns the daemon at [`url`](Self::url), with the token in `JOBQ_TOKEN`.
+    pub(crate) fn remote(&self) -> anyhow::Result<Option<Remote>> {
+        self.url().map(|url| Remote::new(&url, self.variable("JOBQ_TOKEN").as_deref())).transpose()
+    }
+
+    /// Runs a command's work with the API of the queue that the user means: that of the daemon at the
+    /// [`url`](Self::url) if there is one, and otherwise that of the database in the settings.
+    pub(crate) fn call<T>(
+        &self,
+        access: Access,
+        work: impl AsyncFnOnce(&Client) -> anyhow::Result<T>,
+    ) -> anyhow::Result<T> {
+        if let Some(remote) = self.remote()? {
+            return self.block_on(work(&Client::remote(remote)));
+        }
+
+        let settings = match access {
+            Access::Read | Access::Write => self.queue_settings()?,
+            Access::ReadQuietly | Access::WriteQuietly => self.queue_settings_quietly()?,
+            Access::WriteByType | Access::Create => self.settings_of_types()?,
+        };
+        let store = match access {
+            Access::Read | Access::ReadQuietly => self.open_to_read(&settings)?,
+            Access::Create if is_project(&settings) => self.open(&settings, OpenMode::Create)?,
+            _ => self.open(&settings, OpenMode::Existing)?,
+        };
+        let database = settings.queue.database.to_string();
+        self.block_on(async { work(&Client::in_process(InProcess::new(store, settings).await?, database)).await })
+    }
+
     pub(crate) fn open(&self, settings: &Settings, mode: OpenMode) -> anyhow::Result<Arc<dyn Store>> {
         self.try_open(settings, mode).map_err(|error| explain(error, settings))
     }
 
     /// Opens the queue for a command that only reads. Falls back to read-only mode if the user may not write to it.
     pub(crate) fn open_to_read(&self, settings: &Settings) -> anyhow::Result<Arc<dyn Store>> {
-        self.read_tenants(settings);
         match self.try_open(settings, OpenMode::Existing) {
             Err(OpenError::ReadOnly(_)) => self.open(settings, OpenMode::ReadOnly),
             opened => opened.map_err(|error| explain(error, settings)),
-        }
-    }
-
-    /// Reads the queue's tenants into `settings`, if those have plans. A queue that can't be opened or read has none:
-    /// the caller reports that when it needs the queue.
-    pub(crate) fn read_tenants(&self, settings: &Settings) {
-        let job_types = &settings.worker.job_types;
-        if job_types.has_plans()
-            && let Ok(store) = self.try_open(settings, OpenMode::ReadOnly)
-        {
-            _ = self.block_on(async { Ok(job_types.tenants.refresh(&*store).await?) });
         }
     }
 
@@ -162,7 +213,6 @@ impl Context {
 
     fn try_open(&self, settings: &Settings, mode: OpenMode) -> Result<Arc<dyn Store>, OpenError> {
         let store = jobq_queue::open(settings.store_options(Some(TIMEOUT)), mode)?;
-        self.url_check.call_once(|| warn_about_url(settings));
         *self.to_close.lock() = Some(store.clone());
         Ok(store)
     }
@@ -191,6 +241,12 @@ pub(crate) fn environment() -> Environment {
     Environment::of_process().with_memory_limit(sys::cgroup_memory_limit())
 }
 
+/// Returns whether anything says that a queue belongs here: a settings file, a chosen database, or handlers.
+fn is_project(settings: &Settings) -> bool {
+    let is_default_database = settings.queue.database.file() == Some(Path::new("jobq.db"));
+    settings.file.is_some() || !is_default_database || !known_types(settings).is_empty()
+}
+
 /// Prints a warning for each of the first few `problems`.
 fn warn(problems: &[Problem]) {
     for problem in problems.iter().take(LISTED_PROBLEMS) {
@@ -202,21 +258,9 @@ fn warn(problems: &[Problem]) {
     }
 }
 
-/// Warns if `JOBQ_URL` points to another daemon, because the command won't use it.
-fn warn_about_url(settings: &Settings) {
-    if endpoint::is_url_of_another_daemon(settings) {
-        let database = &settings.queue.database;
-        output::print_stderr(format!("warning: this command doesn't use JOBQ_URL, but opens `{database}` directly"));
-    }
-}
-
-/// Adds a hint if the queue is missing, and the user seems to mean a remote one or to be in the wrong directory.
+/// Adds a hint if the queue is missing, and the user seems to be in the wrong directory.
 fn explain(error: OpenError, settings: &Settings) -> anyhow::Error {
     match error {
-        OpenError::Missing(_) if endpoint::is_url_of_another_daemon(settings) => {
-            let message = format!("this command doesn't use JOBQ_URL, and `{}` has no queue", settings.queue.database);
-            Failure::new(Code::NotFound, message).hint("manage a remote queue with its dashboard or HTTP API").into()
-        }
         OpenError::Missing(_) if settings.file.is_none() => {
             let message = format!("there is no queue here: neither jobq.toml nor `{}`", settings.queue.database);
             Failure::new(Code::NotFound, message).hint(NO_SETTINGS).into()

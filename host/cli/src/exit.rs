@@ -2,12 +2,13 @@
 
 use jobq_config::{ConfigError, RenderStyle};
 use jobq_daemon::StartError;
-use jobq_daemon::api::RequestError;
-pub(crate) use jobq_daemon::api::{Code, Failure};
 use jobq_queue::{OpenError, StoreError};
 
+use crate::client::Refusal;
 use crate::print::render::paragraph;
 use crate::print::{log, terminal};
+
+pub(crate) use jobq_daemon::api::{Code, Failure};
 
 /// The exit codes, for `--help`.
 pub(crate) const HELP: &str = "\
@@ -30,7 +31,11 @@ pub(crate) fn report(error: &anyhow::Error) -> Code {
         report_settings(error);
         return Code::Usage;
     }
-    report_error(&format!("{error:#}"), failure_of(error).and_then(Failure::advice));
+    let hint = match error.downcast_ref::<Failure>() {
+        Some(failure) => failure.advice().map(str::to_owned),
+        None => Refusal::behind(error).and_then(Refusal::advice),
+    };
+    report_error(&format!("{error:#}"), hint.as_deref());
     code_of(error)
 }
 
@@ -57,8 +62,11 @@ pub(crate) fn report_settings(error: &ConfigError) {
 }
 
 pub(crate) fn code_of(error: &anyhow::Error) -> Code {
-    if let Some(failure) = failure_of(error) {
+    if let Some(failure) = error.downcast_ref::<Failure>() {
         return failure.code();
+    }
+    if let Some(refusal) = Refusal::behind(error) {
+        return refusal.exit_code();
     }
 
     let open_error = match error.downcast_ref() {
@@ -73,19 +81,8 @@ pub(crate) fn code_of(error: &anyhow::Error) -> Code {
         };
     }
 
-    let store_error = match error.downcast_ref() {
-        Some(RequestError::Store(error)) => Some(error),
-        _ => error.downcast_ref(),
-    };
-    match store_error {
+    match error.downcast_ref() {
         Some(StoreError::Refused(_)) => Code::Usage,
         _ => Code::Unexpected,
-    }
-}
-
-fn failure_of(error: &anyhow::Error) -> Option<&Failure> {
-    match error.downcast_ref::<RequestError>() {
-        Some(RequestError::Refused(failure)) => Some(failure),
-        _ => error.downcast_ref::<Failure>(),
     }
 }

@@ -22,21 +22,19 @@ mod bundled;
 #[cfg(feature = "cli")]
 pub mod cli;
 #[cfg(feature = "cli")]
+mod client;
+#[cfg(feature = "cli")]
 mod commands;
 #[cfg(feature = "cli")]
 mod compiler;
 #[cfg(feature = "cli")]
 mod context;
 #[cfg(feature = "cli")]
-mod endpoint;
-#[cfg(feature = "cli")]
 mod exit;
 #[cfg(feature = "cli")]
 mod help;
 #[cfg(feature = "cli")]
 mod print;
-#[cfg(feature = "cli")]
-mod remote;
 #[cfg(feature = "cli")]
 mod sys;
 #[cfg(feature = "cli")]

@@ -36,7 +36,7 @@ pub use self::keys::jobs::SANDBOX_KEYS;
 pub use self::keys::secrets::SecretSource;
 pub use self::keys::secrets::is_variable;
 pub use self::keys::server::{AccessToken, Role, Server, TlsFiles};
-pub use self::keys::tables::DEFAULT_RETENTION;
+pub use self::keys::tables::{DEFAULT_RETENTION, MAX_PAYLOAD};
 pub use self::kind::size_text;
 pub use self::problem::{ConfigError, Problem, RenderStyle, Scope, render, shown};
 pub use self::schema::{keys, schema};

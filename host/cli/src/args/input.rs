@@ -4,13 +4,26 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use jobq_queue::Signal;
+use jobq_config::MAX_PAYLOAD;
+use jobq_queue::{Payload, Signal};
+use serde_json::value::RawValue;
 
 use crate::exit::{Code, Failure};
 
 /// Reads a payload of at most `max` bytes: JSON text, `@FILE`, or `-` for standard input.
 pub(crate) fn read_payload(argument: &str, max: usize) -> Result<String, Failure> {
     read_text(argument, "the payload", max, "`queue.max_payload`")
+}
+
+/// Reads a payload for the API, which checks it against the queue's own `max_payload`.
+pub(crate) fn read_json_payload(argument: &str) -> Result<Box<RawValue>, Failure> {
+    let payload = Payload::parse(read_text(argument, "the payload", MAX_PAYLOAD, "any queue")?, MAX_PAYLOAD);
+    to_json(payload.map_err(|error| Failure::usage(error.to_string()))?.into_text())
+}
+
+/// Wraps JSON text, so that it is sent unchanged.
+pub(crate) fn to_json(text: String) -> Result<Box<RawValue>, Failure> {
+    RawValue::from_string(text).map_err(|error| Failure::usage(error.to_string()))
 }
 
 /// Reads and validates a signal. `value` is JSON text, `@FILE`, or `-` for standard input, and defaults to `null`.

@@ -1,7 +1,7 @@
 //! `jobq cancel`: stop unfinished jobs.
 
-use jobq_daemon::api::jobs::change::Change;
-use jobq_queue::Cascade;
+use jobq_daemon::api::jobs::change::CANCEL;
+use jobq_daemon::api::jobs::selection::SelectionBody;
 
 use super::many::Selector;
 use crate::context::Context;
@@ -37,5 +37,5 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    args.which.run(&Change::Cancel(Cascade::of(args.children)), context)
+    args.which.run(&CANCEL, SelectionBody { children: args.children, ..SelectionBody::default() }, context)
 }

@@ -6,17 +6,16 @@ use std::time::Duration;
 
 use clap::builder::TypedValueParser;
 use jobq_config::Settings;
+use jobq_daemon::api::jobs::change::DryRun;
 use jobq_queue::{OpenMode, Retention, RetentionByType, Status, Store, StoreError};
 use jobq_sandbox::plugins::PluginTypes;
 use jobq_worker::HandlerSource;
 
 use super::many;
-use crate::args::filter::State;
-use crate::args::parse;
+use crate::args::{filter, parse};
 use crate::context::Context;
 use crate::exit::{Code, Failure};
-use crate::print::output;
-use crate::print::output::print_stderr;
+use crate::print::output::{self, print_stderr};
 use crate::print::terminal::LiveLine;
 
 /// The most jobs deleted in one transaction.
@@ -48,7 +47,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "DURATION", value_parser = parse::duration)]
     older_than: Option<Duration>,
     /// Delete only jobs in this state. Can be repeated
-    #[arg(long, ignore_case = true, value_parser = State::parser(ENDED).map(State::status))]
+    #[arg(long, ignore_case = true, value_parser = filter::states(ENDED).try_map(|word| Status::parse(&word).ok_or("unknown state")))]
     status: Vec<Status>,
     /// Print the number of matching jobs and the first few ids, without deleting anything
     #[arg(long)]
@@ -95,7 +94,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
             let retention = retention_by_type(args, &settings, &*store).await?;
             Ok(store.prunable(retention).await?)
         })?;
-        return many::report_dry_run("delete", &prunable, context);
+        return many::report_dry_run("delete", &DryRun::from(&prunable), context);
     }
 
     let deleted = context.block_on(delete(open, args, &settings))?;

@@ -5,10 +5,10 @@ use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::dead_groups::{DeadGroup, DeadGroups};
 use jobq_queue::Timestamp;
 
-use crate::context::Context;
+use crate::client::Call;
+use crate::context::{Access, Context};
 use crate::exit::Code;
-use crate::print::output;
-use crate::print::output::{Column, cell};
+use crate::print::output::{self, Column, cell};
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -20,10 +20,11 @@ Examples:
   jobq retry --type send_email --error 'connection refused' --dry-run";
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
-    let store = context.open_to_read(&context.queue_settings()?)?;
-    let found = context.block_on(async { Ok(DeadGroups::read(&*store).await?) })?;
-    output::one(context.format(), &found, || render_text(&found, store.now()))?;
-    Ok(Code::Ok)
+    context.call(Access::Read, async |client| {
+        let found: DeadGroups = client.send(Call::get("/v1/dead")).await?;
+        output::one(context.format(), &found, || render_text(&found, client.now()))?;
+        Ok(Code::Ok)
+    })
 }
 
 fn render_text(found: &DeadGroups, now: Timestamp) -> String {

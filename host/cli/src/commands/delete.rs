@@ -1,6 +1,7 @@
 //! `jobq delete`: delete jobs with their attempts and logs, whatever their age.
 
-use jobq_daemon::api::jobs::change::Change;
+use jobq_daemon::api::jobs::change::DELETE;
+use jobq_daemon::api::jobs::selection::SelectionBody;
 
 use super::many::Selector;
 use crate::context::Context;
@@ -29,5 +30,5 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    args.which.run(&Change::Delete, context)
+    args.which.run(&DELETE, SelectionBody::default(), context)
 }

@@ -1,15 +1,16 @@
 //! `jobq deployment`: lists, restores and deletes what `jobq deploy` has deployed.
 
+use anyhow::Context as _;
 use hyper::Method;
 use jobq_queue::JobType;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
+use crate::client::{Call, Client};
 use crate::context::Context;
 use crate::exit::Code;
 use crate::print::output::{self, Column, cell};
 use crate::print::render::short_digest;
-use crate::remote::{Call, Remote};
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Command {
@@ -73,7 +74,7 @@ pub(super) struct Version {
 }
 
 pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> {
-    let remote = Remote::new(context)?;
+    let remote = Client::remote(context.remote()?.context("no URL")?);
     let format = context.format();
     context.block_on(async {
         match command {
@@ -103,7 +104,7 @@ pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> 
 }
 
 /// Returns the newest version of every type that the token covers.
-pub(super) async fn newest_versions(remote: &Remote) -> anyhow::Result<Vec<Version>> {
+pub(super) async fn newest_versions(remote: &Client) -> anyhow::Result<Vec<Version>> {
     #[derive(Deserialize)]
     struct Listed {
         deployments: Vec<Version>,
@@ -113,7 +114,7 @@ pub(super) async fn newest_versions(remote: &Remote) -> anyhow::Result<Vec<Versi
     Ok(deployments)
 }
 
-async fn versions_of(job_type: &JobType, remote: &Remote) -> anyhow::Result<Vec<Version>> {
+async fn versions_of(job_type: &JobType, remote: &Client) -> anyhow::Result<Vec<Version>> {
     #[derive(Deserialize)]
     struct Listed {
         versions: Vec<Version>,

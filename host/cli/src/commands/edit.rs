@@ -1,17 +1,16 @@
 //! `jobq edit`: updates a waiting job.
 
-use jobq_daemon::api::addition::Addition;
+use hyper::Method;
 use jobq_daemon::api::jobs::edit::EditFields;
-use jobq_daemon::api::jobs::job;
-use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
-use jobq_queue::{Id, OpenMode, Priority, WriteContext};
+use jobq_daemon::api::jobs::job::Job;
+use jobq_queue::{Id, Priority};
 
-use crate::args::input::read_payload;
+use crate::args::input::read_json_payload;
 use crate::args::parse;
-use crate::context::Context;
+use crate::client::{Call, job_path};
+use crate::context::{Access, Context};
 use crate::exit::Code;
-use crate::print::output;
-use crate::print::output::{Format, print_stderr};
+use crate::print::output::{self, Format, print_stderr};
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -29,7 +28,7 @@ pub(crate) struct Args {
     #[arg(value_parser = Id::parse)]
     id: Id,
     /// Reschedule the job for this time, in the same formats as `jobq enqueue --at`
-    #[arg(long, value_name = "TIME", conflicts_with = "delay")]
+    #[arg(long, value_name = "TIME", value_parser = parse::time, conflicts_with = "delay")]
     at: Option<String>,
     /// Reschedule the job for this long from now, such as `2h`. Use `0s` to make it due now
     #[arg(long = "in", value_name = "DURATION")]
@@ -51,36 +50,24 @@ pub(crate) struct Args {
     group: Option<String>,
 }
 
-impl Args {
-    fn fields(&self) -> EditFields {
-        EditFields {
-            at: self.at.clone(),
-            r#in: self.delay.clone(),
-            priority: self.priority,
-            payload: None,
-            max_attempts: self.max_attempts,
-            timeout: self.timeout.clone(),
-            group: self.group.clone(),
-        }
-    }
-}
-
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings_of_types()?;
-    context.read_tenants(&settings);
-    let store = context.open(&settings, OpenMode::Existing)?;
-    let payload = args.payload.as_ref().map(|text| read_payload(text, settings.queue.max_payload)).transpose()?;
-    context.block_on(async {
-        let id = job_id(&*store, &args.id).await?;
-        let addition = Addition::to_job(&*store, &id, payload.as_ref().map_or(0, String::len)).await?;
-        let write = addition.admit(&*store, WriteContext::local(), &settings).await?;
-        args.fields().apply(&*store, &write, &id, payload, &settings).await?;
-        if context.format() == Format::Table {
-            print_stderr(format!("edited job {id}"));
-        } else {
-            let job = store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
-            output::one(context.format(), &job::Job::new(&job, store.now()), String::new)?;
-        }
-        Ok(Code::Ok)
-    })
+    let fields = EditFields {
+        at: args.at.clone(),
+        r#in: args.delay.clone(),
+        priority: args.priority,
+        payload: args.payload.as_deref().map(read_json_payload).transpose()?,
+        max_attempts: args.max_attempts,
+        timeout: args.timeout.clone(),
+        group: args.group.clone(),
+    };
+    let call = Call::new(Method::PATCH, job_path(args.id.as_str())).json(&fields)?;
+    // A token that may not read jobs doesn't get the job back.
+    let job: Option<Job> = context.call(Access::WriteByType, async |client| client.send(call).await)?;
+
+    if context.format() == Format::Table {
+        print_stderr(format!("edited job {}", job.as_ref().map_or(args.id.as_str(), |job| &job.summary.id)));
+    } else {
+        output::one(context.format(), &job, String::new)?;
+    }
+    Ok(Code::Ok)
 }

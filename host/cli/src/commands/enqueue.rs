@@ -1,30 +1,22 @@
 //! `jobq enqueue`: adds one job, or many from a file in one transaction.
 
-use std::cell::LazyCell;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context as _;
-use jobq_config::Settings;
-use jobq_daemon::api::RequestError;
-use jobq_daemon::api::addition::Addition;
-use jobq_daemon::api::fleet::daemons;
-use jobq_daemon::api::fleet::known_types::require_known;
-use jobq_daemon::api::jobs::authorize::authorize_all;
-use jobq_daemon::api::jobs::new_job::{EnqueuedObject, JobFields, ManyJobs};
-use jobq_queue::{Enqueued, JobType, NewJob, OpenMode, Priority, Quota, Store, TraceParent, WriteContext};
-use jobq_sandbox::plugins::PluginTypes;
-use jobq_worker::authorization::Caller;
+use hyper::body::Bytes;
+use jobq_config::Role;
+use jobq_daemon::api::jobs::bulk::MAX_ERRORS;
+use jobq_daemon::api::jobs::new_job::{EnqueuedJobs, EnqueuedObject, JobFields};
+use jobq_queue::{Priority, TraceParent};
+use serde_json::value::RawValue;
 
-use super::enqueue_wait;
-use crate::args::input::{read_file, read_payload};
+use super::wait::{self, OnLoadError};
+use crate::args::input::{read_file, read_json_payload};
 use crate::args::parse;
-use crate::context::Context;
-use crate::endpoint;
-use crate::exit::{self, Code, Failure};
-use crate::print::output::print_stderr;
-use crate::print::{output, render};
+use crate::client::{Call, Refusal};
+use crate::context::{Access, Context};
+use crate::exit::{Code, Failure};
+use crate::print::output::{self, print_stderr};
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -74,7 +66,7 @@ struct Options {
     priority: Option<Priority>,
     /// Schedule the job for this time: an RFC 3339 timestamp, a local time such as `"2026-12-01 03:00"`, or a time with
     /// a zone such as `"2026-12-01 03:00[Europe/Madrid]"`
-    #[arg(long, value_name = "TIME", conflicts_with = "delay")]
+    #[arg(long, value_name = "TIME", value_parser = parse::time, conflicts_with = "delay")]
     at: Option<String>,
     /// Delay the job by this long, such as `10s` or `2h`
     #[arg(long = "in", value_name = "DURATION")]
@@ -133,54 +125,39 @@ fn parse_wait(text: &str) -> Result<Wait, Failure> {
 }
 
 pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings_of_types()?;
-    context.read_tenants(&settings);
     if let Some(file) = &args.bulk {
-        return bulk(file, &settings, args.force, context);
+        return bulk(file, args.force, context);
     }
     if let Some(hint) = hint_for_misplaced_timeout() {
         return Err(Failure::usage("a timeout for `--wait` must follow a `=`").hint(hint).into());
     }
+    let payload = read_json_payload(args.payload.as_deref().unwrap_or("{}"))?;
+    let fields = args.options.fields(args.job_type.unwrap_or_default(), payload)?;
+    let call = Call::post("/v1/jobs").query("force", args.force).query("notes", true).keyed().json(&fields)?;
 
-    let text = read_payload(args.payload.as_deref().unwrap_or("{}"), settings.queue.max_payload)?;
-    let fields = args.options.fields(args.job_type.unwrap_or_default())?;
-    let mut job = fields.job(text, &settings)?;
-    type_check(&settings, args.force, context)(&job.job_type)?;
-    let per_group = &settings.resolve(job.job_type.as_str()).options.queue_limits.per_group;
-    if job.group.is_none() && *per_group != Quota::default() {
-        print_stderr(format!("the `per_group` limits of `{}` don't apply: the job has no `--group`", job.job_type));
-    }
-
-    let key = job.key.clone();
-    let job_type = job.job_type.clone();
-    let store = open(&settings, context)?;
-    context.block_on(async {
-        job.after = fields.find_parents(&*store).await?;
-        let jobs = vec![job];
-        authorize_all(&Caller::CommandLine, &jobs, &*store, &settings).await.map_err(RequestError::from)?;
-        let write = Addition::of(&jobs).admit(&*store, WriteContext::local(), &settings).await?;
+    context.call(Access::Create, async |client| {
         if args.wait.is_some() {
-            enqueue_wait::note_newer_file(&*store, &job_type, &settings).await?;
+            client.require_role(Role::Read).await?;
         }
-        let results = store.enqueue(&write, jobs).await?;
-        let result = results.into_iter().next().context("the store returned no result")?;
-        match (&result, &key) {
-            (Enqueued::Duplicate(id), Some(key)) => {
-                print_stderr(format!("key `{key}` is held by job {id}; nothing was added"))
-            }
-            (Enqueued::Replaced(id), _) => {
-                print_stderr(format!("replaced the payload and options of the waiting job {id}"))
-            }
-            _ => {}
+        let enqueued: EnqueuedObject = client.send(call).await?;
+        let id = &enqueued.id;
+        for note in &enqueued.notes {
+            print_stderr(format!("note: {note}"));
+        }
+        if enqueued.replaced {
+            print_stderr(format!("replaced the payload and options of the waiting job {id}"));
+        } else if !enqueued.added
+            && let Some(key) = &fields.key
+        {
+            print_stderr(format!("key `{key}` is held by job {id}; nothing was added"));
         }
 
-        if let Some(Wait { timeout }) = args.wait {
-            print_stderr(result.id());
-            return enqueue_wait::await_end(&*store, result.id(), &job_type, timeout, &settings, context.format())
-                .await;
-        }
-        output::one(context.format(), &EnqueuedObject::from(&result), || result.id().to_string())?;
-        Ok(Code::Ok)
+        let Some(Wait { timeout }) = args.wait else {
+            output::one(context.format(), &enqueued, || id.clone())?;
+            return Ok(Code::Ok);
+        };
+        print_stderr(id);
+        wait::await_end(client, vec![id.clone()], timeout, OnLoadError::Fail, context.format()).await
     })
 }
 
@@ -199,11 +176,10 @@ pub(crate) fn hint_for_misplaced_timeout() -> Option<String> {
 }
 
 impl Options {
-    /// Converts the options to `JobFields`, so that they are validated like a job from HTTP or from a `--bulk` file.
-    fn fields(&self, job_type: String) -> Result<JobFields, Failure> {
-        let tags = parse::tags(&self.tag)?;
+    fn fields(&self, job_type: String, payload: Box<RawValue>) -> Result<JobFields, Failure> {
         Ok(JobFields {
             r#type: job_type,
+            payload: Some(payload),
             priority: self.priority,
             at: self.at.clone(),
             r#in: self.delay.clone(),
@@ -213,7 +189,7 @@ impl Options {
             replace: self.replace,
             max_wait: self.max_wait.clone(),
             unique_for: self.unique_for.clone(),
-            tags: tags.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
+            tags: parse::tag_map(&self.tag)?,
             start_within: self.start_within.clone(),
             group: self.group.clone(),
             after: self.after.clone(),
@@ -224,94 +200,38 @@ impl Options {
     }
 }
 
-/// Opens or creates the queue. A user who has set `JOBQ_URL` may expect the jobs to go to that daemon, so they must not
-/// disappear into a local queue that nothing serves.
-fn open(settings: &Settings, context: &Context) -> anyhow::Result<Arc<dyn Store>> {
-    if endpoint::url_variable().is_none() {
-        return context.open(settings, OpenMode::Create);
-    }
-    let database = &settings.queue.database;
-    let store = match context.open(settings, OpenMode::Existing) {
-        Err(error) if exit::code_of(&error) == Code::NotFound => {
-            let message =
-                format!("`jobq enqueue` doesn't use JOBQ_URL, but writes to `{database}`, which has no queue");
-            let hint = "send the job with a client or `POST /v1/jobs`; to use a queue here, unset JOBQ_URL, \
-                        or wait until `jobq run` has started";
-            return Err(Failure::new(Code::NotFound, message).hint(hint).into());
-        }
-        opened => opened?,
-    };
-    if context.block_on(async { Ok(daemons::running(&*store).await?) })?.is_empty() {
-        print_stderr(format!("warning: no daemon is running on `{database}`, and jobs don't go to JOBQ_URL"));
-    }
-    Ok(store)
-}
+fn bulk(file: &Path, force: bool, context: &Context) -> anyhow::Result<Code> {
+    let lines = Bytes::from(read_file(file)?);
+    let call = Call::post("/v1/jobs/bulk").query("force", force).keyed().body("application/x-ndjson", lines.clone());
+    let EnqueuedJobs { jobs } = context
+        .call(Access::Create, async |client| client.send(call).await)
+        .map_err(|error| with_line_numbers(error, file, &lines))?;
 
-/// Returns a function that refuses an unknown job type, unless `force` is set.
-fn type_check(settings: &Settings, force: bool, context: &Context) -> impl Fn(&JobType) -> Result<(), Failure> {
-    let files = PluginTypes::read(&settings.plugins);
-    let deployed = LazyCell::new(|| context.deployed_types(settings));
-    move |job_type| {
-        if force {
-            return Ok(());
-        }
-        require_known(job_type, settings, &files, || &*deployed, "`--force` enqueues it anyway")
+    if !jobs.is_empty() {
+        output::many(context.format(), &jobs, || jobs.iter().map(|job| &*job.id).collect::<Vec<_>>().join("\n"))?;
     }
-}
-
-/// Reads a `--bulk` file, which has one job per line. The error lists the invalid lines.
-fn read_bulk(
-    file: &Path,
-    settings: &Settings,
-    check_type: impl Fn(&JobType) -> Result<(), Failure>,
-) -> Result<Vec<NewJob>, Failure> {
-    let bytes = read_file(file)?;
-    let mut jobs = Vec::new();
-    let mut problems = Vec::new();
-    let mut many = ManyJobs::new(settings);
-    for (number, line) in bytes.split(|byte| *byte == b'\n').enumerate() {
-        if line.trim_ascii().is_empty() {
-            continue;
-        }
-        let checked = many.add(line).and_then(|job| {
-            check_type(&job.job_type).map_err(|failure| failure.in_one_line())?;
-            Ok(job)
-        });
-        match checked {
-            Ok(job) => jobs.push(job),
-            Err(problem) => problems.push(format!("  line {}: {problem}", number + 1)),
-        }
-    }
-    if problems.is_empty() {
-        return Ok(jobs);
-    }
-
-    let message =
-        format!("nothing was added: `{}` has invalid lines:\n{}", file.display(), render::invalid_lines(problems));
-    let hint = "expected one JSON object per line, such as {\"type\": \"send_email\", \"payload\": {}}";
-    Err(Failure::usage(message).hint(hint))
-}
-
-fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> anyhow::Result<Code> {
-    let jobs = read_bulk(file, settings, type_check(settings, force, context))?;
-    let store = open(settings, context)?;
-    let results = context.block_on(async {
-        authorize_all(&Caller::CommandLine, &jobs, &*store, settings).await.map_err(RequestError::from)?;
-        let write = Addition::of(&jobs).admit(&*store, WriteContext::local(), settings).await?;
-        Ok(store.enqueue(&write, jobs).await?)
-    })?;
-
-    let duplicates = results.iter().filter(|result| matches!(result, Enqueued::Duplicate(_))).count();
-    let objects: Vec<_> = results.iter().map(EnqueuedObject::from).collect();
-    let ids = || results.iter().map(|result| result.id().as_str()).collect::<Vec<_>>().join("\n");
-    if !results.is_empty() {
-        output::many(context.format(), &objects, ids)?;
-    }
+    let duplicates = jobs.iter().filter(|job| !job.added && !job.replaced).count();
     if duplicates > 0 {
-        print_stderr(format!(
-            "{duplicates} of {} jobs not added: another job holds the key, and its id is printed",
-            results.len()
-        ));
+        let all = jobs.len();
+        print_stderr(format!("{duplicates} of {all} jobs not added: another job holds the key, and its id is printed"));
     }
     Ok(Code::Ok)
+}
+
+/// If `error` is about invalid jobs, lists them by their place in `file`, which has these `lines`.
+fn with_line_numbers(error: anyhow::Error, file: &Path, lines: &[u8]) -> anyhow::Error {
+    let Some(refusal) = Refusal::behind(&error).filter(|refusal| !refusal.errors.is_empty()) else { return error };
+    let numbered = lines.split(|byte| *byte == b'\n').zip(1..);
+    let numbers: Vec<usize> =
+        numbered.filter(|(line, _)| !line.trim_ascii().is_empty()).map(|(_, number)| number).collect();
+
+    let mut message = format!("nothing was added: `{}` has invalid lines:", file.display());
+    for job in &refusal.errors {
+        message += &format!("\n  line {}: {}", numbers.get(job.index).unwrap_or(&0), job.detail);
+    }
+    if refusal.errors.len() == MAX_ERRORS {
+        message += "\n  later lines weren't checked";
+    }
+    let hint = "expected one JSON object per line, such as {\"type\": \"send_email\", \"payload\": {}}";
+    Failure::usage(message).hint(hint).into()
 }

@@ -1,6 +1,6 @@
 //! `jobq health`: a readiness probe for containers and scripts.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,10 +16,10 @@ use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
 
+use crate::client::{Call, Remote};
 use crate::context::Context;
-use crate::endpoint::reachable;
 use crate::exit::{Code, Failure};
-use crate::print::output;
+use crate::print::output::{self, cell};
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -27,8 +27,8 @@ Prints `ready` and exits with 0 if the daemon can write to the database, isn't
 paused or shutting down, and has loaded the handlers that it started with.
 Otherwise, prints the reason and exits with 1.
 
-The command connects to the address in `server.listen`, and times out after 5
-seconds.
+The command connects to JOBQ_URL or `--url`, or else to the address in
+`server.listen`. It times out after 5 seconds.
 
 Examples:
   jobq health
@@ -40,32 +40,79 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_RESPONSE_BYTES: usize = 4 << 10;
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
-    let server = context.queue_settings()?.server;
-    let Some(address) = server.listen.map(reachable) else {
-        let failure = Failure::new(Code::Unexpected, "cannot reach the daemon: `listen` in [server] is \"off\"");
-        return Err(failure.hint("`jobq status` lists the running daemons without using HTTP").into());
-    };
-
+    let daemon = Daemon::find(context)?;
+    let address = daemon.name();
     let response = context.block_on(async {
-        let response = tokio::time::timeout(TIMEOUT, probe(address, server.tls.is_some())).await;
+        let response = tokio::time::timeout(TIMEOUT, daemon.probe()).await;
         response.map_err(|_| anyhow!("timed out after {} s", TIMEOUT.as_secs()))?
     });
     let (status, text) =
         response.map_err(|error| anyhow!("no response from a daemon at {address}: {}", error.root_cause()))?;
 
     let reason = match status {
-        StatusCode::OK => {
+        StatusCode::OK if text.trim_end() == "ok" => {
             output::print("ready")?;
             return Ok(Code::Ok);
         }
         StatusCode::SERVICE_UNAVAILABLE => text.trim_end().to_owned(),
-        _ => format!("it responded with {status}, which jobq never returns"),
+        _ => format!("it responded with {status}, and not as jobq does"),
     };
     Err(Failure::new(Code::Unexpected, format!("the daemon at {address} is not ready: {reason}")).into())
 }
 
-/// Requests `/readyz`, and returns the status and the body of the response.
-async fn probe(address: SocketAddr, is_secure: bool) -> anyhow::Result<(StatusCode, String)> {
+/// The daemon to check.
+enum Daemon {
+    AtUrl(Box<Remote>),
+    /// The one that listens on this host, according to the settings.
+    Local {
+        address: SocketAddr,
+        is_secure: bool,
+    },
+}
+
+impl Daemon {
+    fn find(context: &Context) -> anyhow::Result<Self> {
+        if let Some(remote) = context.remote()? {
+            return Ok(Self::AtUrl(Box::new(remote)));
+        }
+        let server = context.queue_settings()?.server;
+        let Some(address) = server.listen.map(reachable) else {
+            let failure = Failure::new(Code::Unexpected, "cannot reach the daemon: `listen` in [server] is \"off\"");
+            return Err(failure.hint("`jobq status` lists the running daemons without using HTTP").into());
+        };
+        Ok(Self::Local { address, is_secure: server.tls.is_some() })
+    }
+
+    fn name(&self) -> String {
+        match self {
+            Self::AtUrl(remote) => remote.url.clone(),
+            Self::Local { address, .. } => address.to_string(),
+        }
+    }
+
+    /// Requests `/readyz`, and returns the status and the body of the response.
+    async fn probe(&self) -> anyhow::Result<(StatusCode, String)> {
+        match self {
+            Self::AtUrl(remote) => {
+                let response = remote.send_once(&Call::get("/readyz")).await?;
+                Ok((response.status(), cell(&String::from_utf8_lossy(response.body()), MAX_RESPONSE_BYTES)))
+            }
+            Self::Local { address, is_secure } => probe_local(*address, *is_secure).await,
+        }
+    }
+}
+
+/// Converts a listening address to one that a client can connect to, by replacing `0.0.0.0` or `::` with localhost.
+pub(crate) fn reachable(listen: SocketAddr) -> SocketAddr {
+    let ip = match listen.ip() {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => Ipv6Addr::LOCALHOST.into(),
+        ip => ip,
+    };
+    SocketAddr::new(ip, listen.port())
+}
+
+async fn probe_local(address: SocketAddr, is_secure: bool) -> anyhow::Result<(StatusCode, String)> {
     let tls = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()?
         .dangerous()

@@ -6,15 +6,14 @@ use bytesize::ByteSize;
 use jobq_daemon::api::fleet::limits::{LimitReport, LimitUse, TypeLimitUse};
 use jobq_daemon::api::format::when;
 
-use crate::context::Context;
+use crate::client::Call;
+use crate::context::{Access, Context};
 use crate::exit::Code;
-use crate::print::output::{Column, cell};
-use crate::print::{output, render};
+use crate::print::output::{self, Column, cell};
+use crate::print::render;
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
-    let settings = context.queue_settings()?;
-    let store = context.open_to_read(&settings)?;
-    let report = context.block_on(async { Ok(LimitReport::read(&*store, &settings, |_| true).await?) })?;
+    let report: LimitReport = context.call(Access::Read, async |client| client.send(Call::get("/v1/limits")).await)?;
     output::one(context.format(), &report, || render_text(&report.types))?;
     Ok(Code::Ok)
 }

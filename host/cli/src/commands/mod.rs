@@ -15,7 +15,6 @@ pub(crate) mod dev;
 pub(crate) mod edit;
 pub(crate) mod engine;
 pub(crate) mod enqueue;
-mod enqueue_wait;
 pub(crate) mod health;
 pub(crate) mod import;
 pub(crate) mod init;

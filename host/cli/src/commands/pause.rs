@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use jobq_daemon::api::fleet::pauses::{PauseObject, check_reason, describe, require_known_to_pause};
-use jobq_daemon::api::jobs::authorize::owners;
-use jobq_queue::{JobType, OpenMode, PauseScope, WriteContext};
+use jobq_daemon::api::fleet::pauses::{PauseObject, PauseOptions, check_reason};
+use jobq_daemon::api::format::instant::Instant;
+use jobq_queue::{JobType, PauseScope};
 
 use crate::args::parse;
-use crate::context::Context;
+use crate::client::{Call, segment};
+use crate::context::{Access, Context};
 use crate::exit::{Code, Failure};
 use crate::print::output;
 
@@ -50,22 +51,22 @@ impl Selector {
     pub(crate) fn scope(&self) -> PauseScope {
         self.job_type.clone().map_or(PauseScope::AllTypes, PauseScope::Type)
     }
+
+    /// Returns the request for `action`, which is `pause` or `resume`.
+    pub(crate) fn call(&self, action: &str) -> Call {
+        Call::post(format!("/v1/types/{}/{action}", segment(self.job_type.as_ref().map_or("*", JobType::as_str))))
+    }
 }
 
 pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.queue_settings()?;
-    context.read_tenants(&settings);
-    let store = context.open(&settings, OpenMode::Existing)?;
-    let scope = args.which.scope();
-    let write = WriteContext::local().requiring(owners([scope.as_str()], &settings));
-    context.block_on(async {
-        if let PauseScope::Type(job_type) = &scope {
-            require_known_to_pause(job_type, None, &settings, &*store).await?;
-        }
-        let pause = store.pause(&write, scope.clone(), args.length, args.reason).await?;
-        let is_unchanged = args.length.is_some_and(|length| pause.until != Some(pause.since.after(length)));
-        let now = if is_unchanged { store.now() } else { pause.since };
-        output::one(context.format(), &PauseObject::of(&scope, &pause), || describe(&scope.to_string(), &pause, now))?;
+    let for_ms = args.length.map(|length| length.as_millis() as u64);
+    let call = args.which.call("pause").json(&PauseOptions { reason: args.reason, for_ms })?;
+    context.call(Access::Write, async |client| {
+        let pause: PauseObject = client.send(call).await?;
+        let since = pause.paused_at.0;
+        let is_unchanged = args.length.is_some_and(|length| pause.resume_at != Some(Instant(since.after(length))));
+        let now = if is_unchanged { client.now() } else { since };
+        output::one(context.format(), &pause, || pause.describe(now))?;
         if is_unchanged {
             output::print_stderr(
                 "an earlier pause lasts longer and stays in effect; to shorten it, run `jobq resume` first",

@@ -3,14 +3,16 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use jobq_daemon::api::fleet::daemons;
+use jobq_config::Role;
+use jobq_daemon::api::fleet::plugins::ShownState;
+use jobq_daemon::api::fleet::reloads::{HandlerFile, Reload, Reloads};
 use jobq_daemon::api::fleet::settings::SettingsProblemObject;
-use jobq_daemon::preflight;
-use jobq_queue::{Daemon, OpenMode, PluginReport, PluginState, Remedy, Store, WorkerName};
+use jobq_queue::{PluginState, Remedy};
 use serde::Serialize;
 
-use crate::context::Context;
-use crate::exit::{Code, Failure};
+use crate::client::{Call, Client};
+use crate::context::{Access, Context};
+use crate::exit::Code;
 use crate::print::output::{self, cell};
 
 /// The text that follows the options in `--help`.
@@ -22,12 +24,15 @@ automatically: one that turns authentication off, widens a token or removes a
 pin. The command waits for as long as a handler is loading.
 
 Exits with 5 if a handler's file isn't in service, with 2 if any settings were
-rejected, with 4 if any need a restart, with 3 if no daemon is running, and with
-124 if one doesn't answer within a minute.
+rejected, with 4 if any need a restart or the daemons on this host read another
+file, with 3 if no daemon is running, and with 124 if one doesn't answer within
+a minute.
 
 Examples:
   jobq reload
   jobq reload -o json | jq '.[].problems'";
+
+const PATH: &str = "/v1/daemons/reload";
 
 /// How long the daemons have to answer, once no handler is loading.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -40,19 +45,19 @@ const LISTED_CHANGES: usize = 20;
 
 /// A request to one daemon.
 struct Request {
-    /// The daemon's report before the request.
-    before: Daemon,
-    number: u64,
-    answer: Option<Daemon>,
+    /// The daemon's state before the request.
+    before: Reload,
+    answer: Option<Reload>,
 }
 
 impl Request {
     /// Returns the files that have gone into service since the request, and those that aren't in service.
-    fn handlers(&self) -> impl Iterator<Item = &PluginReport> {
-        let is_new = |new: &PluginReport| {
-            !self.before.plugins.iter().any(|old| old.job_type == new.job_type && old.digest == new.digest)
+    fn handlers(&self) -> impl Iterator<Item = &HandlerFile> {
+        let is_new = |new: &HandlerFile| {
+            !self.before.handlers.iter().any(|old| old.r#type == new.r#type && old.digest == new.digest)
         };
-        self.answer.iter().flat_map(files).filter(move |report| !is_in_service(report) || is_new(report))
+        let all = self.answer.iter().flat_map(|answer| &answer.handlers);
+        all.filter(move |handler| !has_state(handler, PluginState::Serving) || is_new(handler))
     }
 }
 
@@ -61,72 +66,49 @@ impl Request {
 struct Reloaded<'a> {
     worker: &'a str,
     answered: bool,
+    file: Option<&'a str>,
     changes: &'a [String],
-    problems: Vec<SettingsProblemObject>,
-    handlers: Vec<Handler<'a>>,
-}
-
-/// The JSON form of a handler that has changed or isn't in service.
-#[derive(Serialize)]
-struct Handler<'a> {
-    r#type: &'a str,
-    file: &'a str,
-    state: &'a str,
-    digest: Option<&'a str>,
-    reason: Option<&'a str>,
+    problems: &'a [SettingsProblemObject],
+    /// The handlers that have changed or aren't in service.
+    handlers: Vec<&'a HandlerFile>,
 }
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
-    let settings = context.queue_settings_quietly()?;
-    let store = context.open(&settings, OpenMode::Existing)?;
-    let requests = context.block_on(async {
-        let mut requests = ask_all(&*store).await?;
-        await_answers(&*store, &mut requests).await?;
-        Ok(requests)
-    })?;
-    if requests.is_empty() {
-        let failure = Failure::new(Code::NotFound, "no daemon is running on this queue");
-        return Err(failure.hint("start one with `jobq run`; if you have changed [queue], restart the daemon").into());
-    }
+    context.call(Access::WriteQuietly, async |client| {
+        client.require_role(Role::Read).await?;
+        let Reloads { daemons, warnings } = client.send(Call::post(PATH)).await?;
+        let mut requests: Vec<Request> = daemons.into_iter().map(|before| Request { before, answer: None }).collect();
+        await_answers(client, &mut requests).await?;
 
-    let results: Vec<Reloaded<'_>> = requests.iter().map(reloaded).collect();
-    output::many(context.format(), &results, || requests.iter().map(render_text).collect::<Vec<_>>().join("\n"))?;
-    for (_, message) in preflight::missing_directories(&settings) {
-        output::print_stderr(format!("warning: {message} on this host"));
-    }
-    Ok(exit_code(&requests))
-}
-
-async fn ask_all(store: &dyn Store) -> anyhow::Result<Vec<Request>> {
-    let mut requests = Vec::new();
-    for daemon in daemons::running(store).await? {
-        if let Some(number) = store.request_reload(&WorkerName::new(daemon.worker.clone())).await? {
-            requests.push(Request { before: daemon, number, answer: None });
+        let results: Vec<Reloaded<'_>> = requests.iter().map(reloaded).collect();
+        output::many(context.format(), &results, || requests.iter().map(render_text).collect::<Vec<_>>().join("\n"))?;
+        for warning in warnings {
+            output::print_stderr(format!("warning: {warning}"));
         }
-    }
-    Ok(requests)
+        Ok(exit_code(&requests))
+    })
 }
 
 /// Waits until every daemon has answered or stopped, or the time is up.
-async fn await_answers(store: &dyn Store, requests: &mut [Request]) -> anyhow::Result<()> {
+async fn await_answers(client: &Client, requests: &mut [Request]) -> anyhow::Result<()> {
     let mut deadline = Instant::now() + TIMEOUT;
     let mut noted = BTreeSet::new();
     loop {
-        let running = daemons::running(store).await?;
+        let Reloads { daemons, .. } = client.send(Call::get(PATH)).await?;
         let mut is_waiting = false;
         for request in requests.iter_mut().filter(|request| request.answer.is_none()) {
-            let Some(daemon) = running.iter().find(|daemon| daemon.worker == request.before.worker) else { continue };
-            let loading: Vec<&PluginReport> =
-                files(daemon).filter(|report| report.state == PluginState::Compiling).collect();
-            if loading.is_empty() && daemon.settings.finished_reloads >= request.number {
+            let Some(daemon) = daemons.iter().find(|daemon| daemon.worker == request.before.worker) else { continue };
+            let loading: Vec<&HandlerFile> =
+                daemon.handlers.iter().filter(|handler| has_state(handler, PluginState::Compiling)).collect();
+            if loading.is_empty() && Some(daemon.finished) >= request.before.requested {
                 request.answer = Some(daemon.clone());
                 continue;
             }
             is_waiting = true;
-            for report in loading {
+            for handler in loading {
                 deadline = Instant::now() + TIMEOUT;
-                if noted.insert(report.source.to_string()) {
-                    output::print_stderr(format!("waiting for `{}` to load", cell(report.source.as_str(), 80)));
+                if noted.insert(handler.file.clone()) {
+                    output::print_stderr(format!("waiting for `{}` to load", cell(&handler.file, 80)));
                 }
             }
         }
@@ -137,38 +119,35 @@ async fn await_answers(store: &dyn Store, requests: &mut [Request]) -> anyhow::R
     }
 }
 
-/// Returns a daemon's reports on the types that it serves with a file.
-fn files(daemon: &Daemon) -> impl Iterator<Item = &PluginReport> {
-    daemon.plugins.iter().filter(|report| report.source.file().is_some())
-}
-
-fn is_in_service(report: &PluginReport) -> bool {
-    report.state == PluginState::Serving
+fn has_state(handler: &HandlerFile, state: PluginState) -> bool {
+    handler.state == ShownState::Known(state)
 }
 
 fn reloaded(request: &Request) -> Reloaded<'_> {
     let worker = &request.before.worker;
-    let Some(Daemon { settings, .. }) = &request.answer else {
-        return Reloaded { worker, answered: false, changes: &[], problems: Vec::new(), handlers: Vec::new() };
+    let Some(Reload { file, changes, problems, .. }) = &request.answer else {
+        return Reloaded { worker, answered: false, file: None, changes: &[], problems: &[], handlers: Vec::new() };
     };
-    let problems = settings.problems.iter().map(SettingsProblemObject::from).collect();
-    let handlers = request.handlers().map(|report| Handler {
-        r#type: &report.job_type,
-        file: report.source.as_str(),
-        state: report.state.as_str(),
-        digest: report.digest.as_deref(),
-        reason: report.reason.as_deref(),
-    });
-    Reloaded { worker, answered: true, changes: &settings.changes, problems, handlers: handlers.collect() }
+    Reloaded {
+        worker,
+        answered: true,
+        file: file.as_deref(),
+        changes,
+        problems,
+        handlers: request.handlers().collect(),
+    }
 }
 
 fn render_text(request: &Request) -> String {
     let worker = cell(&request.before.worker, 80);
-    let Some(Daemon { settings: report, .. }) = &request.answer else {
+    let Some(report) = &request.answer else {
         return format!("{worker} has not answered: it has stopped, or can't reach its files or the database");
     };
     let headline = match (report.changes.len(), report.problems.len()) {
-        (0, 0) => "the saved settings are in effect".to_owned(),
+        (0, 0) => match &report.file {
+            Some(file) => format!("the settings in {file} are in effect"),
+            None => "the saved settings are in effect".to_owned(),
+        },
         (0, _) => "not all saved settings are in effect".to_owned(),
         (1..=LISTED_CHANGES, _) => format!("changed {}", report.changes.join(", ")),
         (all, _) => {
@@ -185,10 +164,10 @@ fn render_text(request: &Request) -> String {
     lines.join("\n")
 }
 
-fn describe(report: &PluginReport) -> String {
-    let PluginReport { job_type, source: file, state, digest, reason, .. } = report;
+fn describe(handler: &HandlerFile) -> String {
+    let HandlerFile { r#type: job_type, file, state, digest, reason } = handler;
     let version = digest.as_ref().map(|digest| digest.chars().take(12).collect::<String>());
-    if is_in_service(report) {
+    if has_state(handler, PluginState::Serving) {
         return format!("`{file}` serves `{job_type}`: {}", version.unwrap_or_default());
     }
     let effect = match version {
@@ -196,20 +175,22 @@ fn describe(report: &PluginReport) -> String {
         None => format!("the jobs of `{job_type}` wait"),
     };
     let reason = reason.as_ref().map_or(String::new(), |reason| format!(": {reason}"));
-    format!("`{file}` is {state}, so {effect}{reason}")
+    format!("`{file}` is {}, so {effect}{reason}", state.as_str())
 }
 
 fn exit_code(requests: &[Request]) -> Code {
     let answers = || requests.iter().flat_map(|request| &request.answer);
-    let problems = || answers().flat_map(|daemon| &daemon.settings.problems);
+    let problems = || answers().flat_map(|daemon| &daemon.problems);
+    let out_of_service =
+        || answers().flat_map(|daemon| &daemon.handlers).filter(|handler| !has_state(handler, PluginState::Serving));
     // A file is held because of its settings, which have their own code.
-    if answers().flat_map(files).any(|report| !is_in_service(report) && report.state != PluginState::Held) {
+    if out_of_service().any(|handler| !has_state(handler, PluginState::Held)) {
         Code::Problems
     } else if problems().any(|problem| problem.remedy == Remedy::Fix) {
         Code::Usage
     } else if requests.iter().any(|request| request.answer.is_none()) {
         Code::TimedOut
-    } else if problems().next().is_some() || answers().flat_map(files).any(|report| !is_in_service(report)) {
+    } else if problems().next().is_some() || out_of_service().next().is_some() {
         Code::Conflict
     } else {
         Code::Ok

@@ -1,7 +1,7 @@
 //! `jobq retry`: run failed, dead or cancelled jobs again, now.
 
-use jobq_daemon::api::jobs::change::Change;
-use jobq_queue::DropSteps;
+use jobq_daemon::api::jobs::change::RETRY;
+use jobq_daemon::api::jobs::selection::SelectionBody;
 
 use super::many::Selector;
 use crate::context::Context;
@@ -38,16 +38,7 @@ pub(crate) struct Args {
     which: Selector,
 }
 
-impl Args {
-    fn dropped_steps(&self) -> DropSteps {
-        match &self.from {
-            Some(step) => DropSteps::From(step.clone()),
-            None if self.fresh => DropSteps::All,
-            None => DropSteps::None,
-        }
-    }
-}
-
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    args.which.run(&Change::Retry(args.dropped_steps()), context)
+    let options = SelectionBody { fresh: args.fresh, from_step: args.from.clone(), ..SelectionBody::default() };
+    args.which.run(&RETRY, options, context)
 }

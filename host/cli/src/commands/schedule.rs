@@ -3,22 +3,18 @@
 use std::time::Duration;
 
 use hyper::Method;
-use jobq_config::Settings;
-use jobq_daemon::api::addition::Addition;
-use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::new_job::EnqueuedObject;
 use jobq_daemon::api::new_schedule::ScheduleFields;
-use jobq_daemon::api::schedules::{ScheduleObject, find, run_now};
-use jobq_queue::{Enqueued, JobType, OpenMode, Schedules, Timestamp, WriteContext};
+use jobq_daemon::api::schedules::{ScheduleObject, Schedules};
+use jobq_queue::{JobType, Timestamp};
+use serde_json::json;
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
 
-use crate::context::Context;
+use crate::client::{Call, segment};
+use crate::context::{Access, Context};
 use crate::exit::Code;
-use crate::print::output;
-use crate::print::output::{Column, cell, print_stderr};
-use crate::remote::{Call, Remote};
+use crate::print::output::{self, Column, cell, print_stderr};
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Command {
@@ -56,17 +52,15 @@ Examples:
   jobq schedule list -o ndjson | jq -r '[.name, .upcoming[0]] | @tsv'";
 
 const SET_HELP: &str = "\
-Like `jobq deploy`, this asks the daemon at JOBQ_URL, with the token in
-JOBQ_TOKEN. A token that is limited to some job types must cover the schedule's
-name too. A schedule that jobq.toml defines can only be changed there.
+A token that is limited to some job types must cover the schedule's name too. A
+schedule that a daemon's jobq.toml defines can only be changed there.
 
 Examples:
   jobq schedule set acme.nightly acme.report --cron '0 3 * * *' --zone Europe/Madrid
   jobq schedule set acme.sync acme.sync '{\"full\": false}' --every 15m --overlap skip";
 
 const DELETE_HELP: &str = "\
-The jobs that the schedule has enqueued are kept. Like `jobq deploy`, this asks
-the daemon at JOBQ_URL, with the token in JOBQ_TOKEN.
+The jobs that the schedule has enqueued are kept.
 
 Examples:
   jobq schedule delete acme.nightly";
@@ -130,14 +124,13 @@ pub(crate) struct SetArgs {
 }
 
 pub(crate) fn run(command: Command, context: &Context) -> anyhow::Result<Code> {
-    let settings = || context.settings_of_types();
     match command {
-        Command::List => list(&settings()?, context),
+        Command::List => list(context),
         Command::Set(args) => set(*args, context),
         Command::Delete { name } => delete(&name, context),
-        Command::Run(Name { name }) => enqueue_now(&name, &settings()?, context),
-        Command::Pause(Name { name }) => change(&name, Change::Pause, &settings()?, context),
-        Command::Resume(Name { name }) => change(&name, Change::Resume, &settings()?, context),
+        Command::Run(Name { name }) => enqueue_now(&name, context),
+        Command::Pause(Name { name }) => change(&name, "pause", context),
+        Command::Resume(Name { name }) => change(&name, "resume", context),
     }
 }
 
@@ -145,8 +138,8 @@ fn set(args: SetArgs, context: &Context) -> anyhow::Result<Code> {
     let SetArgs { name, job_type, payload, cron, every, zone, missed, overlap, jitter } = args;
     let fields = ScheduleFields { r#type: job_type, payload, cron, every, zone, missed, overlap, jitter };
     let call = Call::new(Method::PUT, format!("/v1/schedules/{name}")).json(&fields)?;
-    let schedule: Value = context.block_on(Remote::new(context)?.send(call))?;
-    output::one(context.format(), &schedule, || match schedule["upcoming"][0].as_str() {
+    let schedule: ScheduleObject = context.call(Access::WriteByType, async |client| client.send(call).await)?;
+    output::one(context.format(), &schedule, || match schedule.upcoming.first() {
         Some(next) => format!("set {name}; its next occurrence is at {next}"),
         None => format!("set {name}"),
     })?;
@@ -155,7 +148,7 @@ fn set(args: SetArgs, context: &Context) -> anyhow::Result<Code> {
 
 fn delete(name: &JobType, context: &Context) -> anyhow::Result<Code> {
     let call = Call::new(Method::DELETE, format!("/v1/schedules/{name}"));
-    context.block_on(Remote::new(context)?.send::<()>(call))?;
+    context.call(Access::Write, async |client| client.send::<()>(call).await)?;
     output::one(context.format(), &json!({ "name": name.as_str() }), || format!("deleted {name}"))?;
     Ok(Code::Ok)
 }
@@ -178,7 +171,7 @@ fn cells(row: &ScheduleObject, now: Timestamp) -> [String; 6] {
         times(&row.cron, row.every_ms, &row.zone),
         row.last_at.map_or("-".to_owned(), |at| when::relative(at.0, now)),
         next,
-        row.clock.as_ref().map_or(String::new(), |zone| when::in_zone(&upcoming, zone)),
+        when::in_zone(&upcoming, &row.clock()),
     ]
 }
 
@@ -193,24 +186,19 @@ fn times(cron: &Option<String>, every_ms: Option<i64>, zone: &str) -> String {
     }
 }
 
-fn list(settings: &Settings, context: &Context) -> anyhow::Result<Code> {
-    let store = context.open_to_read(settings)?;
-    let Schedules { now, all } = context.block_on(async { Ok(store.schedules().await?) })?;
-
-    let is_known = |name: &str| all.iter().any(|schedule| schedule.spec.name == name);
-    let written = settings.worker.schedules.iter().flatten().map(|spec| spec.name.as_str());
-    let new: Vec<&str> = written.filter(|name| !is_known(name)).collect();
-    if !new.is_empty() {
-        print_stderr(format!(
-            "not in the queue yet: {}; a daemon adds them when it starts or reloads its settings",
-            new.join(", ")
-        ));
-    }
-
-    let running = context.block_on(async { Ok(daemons::running(&*store).await?) })?;
-    let rows: Vec<_> = all.into_iter().map(|schedule| ScheduleObject::among(&running, schedule, now)).collect();
-    output::many(context.format(), &rows, || render_text(&rows, now))?;
-    Ok(Code::Ok)
+fn list(context: &Context) -> anyhow::Result<Code> {
+    context.call(Access::Read, async |client| {
+        let Schedules { schedules, not_stored } = client.send(Call::get("/v1/schedules")).await?;
+        if !not_stored.is_empty() {
+            print_stderr(format!(
+                "not in the queue yet: {}; a daemon adds them when it starts or reloads its settings",
+                not_stored.join(", ")
+            ));
+        }
+        let rows: Vec<ScheduleObject> = schedules.into_iter().map(|row| row.object).collect();
+        output::many(context.format(), &rows, || render_text(&rows, client.now()))?;
+        Ok(Code::Ok)
+    })
 }
 
 fn render_text(rows: &[ScheduleObject], now: Timestamp) -> String {
@@ -231,39 +219,21 @@ fn render_text(rows: &[ScheduleObject], now: Timestamp) -> String {
     text
 }
 
-fn enqueue_now(name: &str, settings: &Settings, context: &Context) -> anyhow::Result<Code> {
-    context.read_tenants(settings);
-    let store = context.open(settings, OpenMode::Existing)?;
-    let result = context.block_on(async {
-        let schedule = find(&*store, name, settings).await?;
-        let write = Addition::of_schedule(&schedule.spec).admit(&*store, WriteContext::local(), settings).await?;
-        Ok(run_now(&*store, &write, name, settings).await?)
-    })?;
-    if let Enqueued::Duplicate(id) = &result {
-        print_stderr(format!("`{name}` must not overlap, and job {id} is unfinished; nothing was added"));
+fn enqueue_now(name: &str, context: &Context) -> anyhow::Result<Code> {
+    let call = Call::post(format!("/v1/schedules/{}/run", segment(name)));
+    let enqueued: EnqueuedObject = context.call(Access::WriteByType, async |client| client.send(call).await)?;
+    if !enqueued.added {
+        print_stderr(format!("`{name}` must not overlap, and job {} is unfinished; nothing was added", enqueued.id));
     }
-    output::one(context.format(), &EnqueuedObject::from(&result), || result.id().to_string())?;
+    output::one(context.format(), &enqueued, || enqueued.id.clone())?;
     Ok(Code::Ok)
 }
 
-#[derive(Clone, Copy)]
-enum Change {
-    Pause,
-    Resume,
-}
-
-fn change(name: &str, change: Change, settings: &Settings, context: &Context) -> anyhow::Result<Code> {
-    let store = context.open(settings, OpenMode::Existing)?;
-    context.block_on(async {
-        match change {
-            Change::Pause => store.pause_schedule(name).await?,
-            Change::Resume => store.resume_schedule(name).await?,
-        };
-        let row = ScheduleObject::new(find(&*store, name, settings).await?, store.now());
-        output::one(context.format(), &row, || match change {
-            Change::Pause => format!("paused {name}"),
-            Change::Resume => format!("resumed {name}"),
-        })?;
-        Ok(Code::Ok)
-    })
+/// `action` is `pause` or `resume`.
+fn change(name: &str, action: &str, context: &Context) -> anyhow::Result<Code> {
+    let call = Call::post(format!("/v1/schedules/{}/{action}", segment(name)));
+    // A token that may not read doesn't get the schedule back.
+    let schedule: Option<ScheduleObject> = context.call(Access::Write, async |client| client.send(call).await)?;
+    output::one(context.format(), &schedule, || format!("{action}d {name}"))?;
+    Ok(Code::Ok)
 }

@@ -1,18 +1,18 @@
 //! `jobq show ID`: one job with its attempts, its steps, its signals and its manual changes.
 
+use std::time::Duration;
+
+use jobq_daemon::api::format::enums::WaitingFor;
 use jobq_daemon::api::format::when;
-use jobq_daemon::api::jobs::job::JobDetails;
-use jobq_daemon::api::jobs::lookup::job_id;
-use jobq_daemon::api::jobs::waits::Suspension;
-use jobq_hosting::with_deployments;
-use jobq_queue::{Id, Job, Relatives, Status, Timestamp};
-use jobq_worker::JobTypes;
+use jobq_daemon::api::jobs::job::{Job, JobDetails, Progress};
+use jobq_queue::{Id, Relatives, Status, Timestamp, Waiting};
 
 use super::list;
-use crate::context::Context;
+use crate::client::{Call, job_path};
+use crate::context::{Access, Context};
 use crate::exit::Code;
-use crate::print::output::cell;
-use crate::print::{output, render, run, terminal};
+use crate::print::output::{self, cell};
+use crate::print::{render, run, terminal};
 
 /// The maximum number of jobs to show in each list of related jobs, such as parents or follow-ups.
 const MAX_RELATIVES_SHOWN: usize = 5;
@@ -32,28 +32,15 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.queue_settings()?;
-    let store = context.open_to_read(&settings)?;
-    context.block_on(async {
-        let id = job_id(&*store, &args.id).await?;
-        let (job, details) = JobDetails::read(&*store, &id).await?;
-        let suspension = Suspension::read(&*store, &id).await?;
-        let job_types = with_deployments(&*store, [&*job.job_type].into(), &settings).await?;
-        output::one_coloured(context.format(), &details, || {
-            render_text(&job, &job_types, &details, suspension.as_ref(), store.now())
-        })?;
+    context.call(Access::Read, async |client| {
+        let details: JobDetails = client.send(Call::get(job_path(args.id.as_str()))).await?;
+        output::one_coloured(context.format(), &details, || render_text(&details, client.now()))?;
         Ok(Code::Ok)
     })
 }
 
-fn render_text(
-    job: &Job,
-    job_types: &JobTypes,
-    details: &JobDetails,
-    suspension: Option<&Suspension>,
-    now: Timestamp,
-) -> String {
-    let mut sections = vec![fields(job, job_types, details, suspension, now)];
+fn render_text(details: &JobDetails, now: Timestamp) -> String {
+    let mut sections = vec![fields(details, now)];
     if !details.attempts_log.is_empty() {
         sections.push(render::attempts(&run::without_suspensions(details)));
     }
@@ -66,53 +53,49 @@ fn render_text(
     if !details.changes.is_empty() {
         sections.push(render::changes(&details.changes));
     }
-    if let Some(error) = &job.error {
+    if let Some(error) = &details.job.summary.error {
         sections.push(format!("error: {}", render::paragraph(error.trim_end())));
     }
     sections.join("\n\n")
 }
 
 /// Formats the job's fields, one per line. Fields that don't apply to the job are left out.
-fn fields(
-    job: &Job,
-    job_types: &JobTypes,
-    details: &JobDetails,
-    suspension: Option<&Suspension>,
-    now: Timestamp,
-) -> String {
+fn fields(details: &JobDetails, now: Timestamp) -> String {
+    let Job { summary: job, payload, result } = &details.job;
+    let status = job.status.0;
     let JobDetails { attempts_log: attempts, wait, parents, children, follow_ups, .. } = details;
     let mut lines = Vec::new();
     let mut line = |name: &str, value: &str| lines.push(format!("{name:<13} {value}"));
 
     line("id", &cell(job.id.as_str(), 255));
-    line("type", &cell(&job.job_type, 200));
-    line("status", &terminal::paint(job.status_name(now), job.status));
+    line("type", &cell(&job.r#type, 200));
+    line("status", &terminal::paint(job.status_name(), status));
     if attempts.last().is_some_and(|attempt| attempt.denied) {
         line("denied", "the latest attempt was denied access, so work may be missing; `jobq logs` shows what to grant");
     }
-    if let Some(suspension) = suspension {
+    if let Some(suspension) = details.suspension() {
         line("waits_for", &suspension.describe(now));
     }
-    if let Some(time) = run::time(job, details, now) {
+    if let Some(time) = run::time(details, now) {
         line("time", &time);
     }
-    if job.status == Status::Running
-        && let Some((percent, message)) = &job.progress
+    if status == Status::Running
+        && let Some(Progress { percent, message }) = &job.progress
     {
         line("progress", &bar(*percent, message));
     }
-    line("attempts", &list::attempts(job, job_types));
-    if job.crashes.is_suspect() && !job.status.is_terminal() {
-        line("suspect", &format!("it was running during {} crashes of a daemon or worker", job.crashes.0));
+    line("attempts", &list::attempts(job, details.attempt_limit));
+    if let Some(crashes) = details.suspected_crashes {
+        line("suspect", &format!("it was running during {crashes} crashes of a daemon or worker"));
     }
     line("priority", &job.priority.to_string());
-    if let Some(own) = job.timeout {
-        line("timeout", &format!("{} (set on the job)", jobq_duration::format(own)));
+    if let Some(own) = job.timeout_ms {
+        line("timeout", &format!("{} (set on the job)", jobq_duration::format(Duration::from_millis(own))));
     } else {
-        line("timeout", &jobq_duration::format(job_types.resolve(&job.job_type).options.limits.timeout));
+        line("timeout", &jobq_duration::format(Duration::from_millis(details.type_timeout_ms)));
     }
 
-    let is_blocked = job.waits_for_parents();
+    let is_blocked = job.waiting == Some(WaitingFor(Waiting::Blocked));
     let scheduled_at = if wait.is_some() || is_blocked { None } else { Some(job.scheduled_at) };
     let start_by = if job.started_at.is_some() || is_blocked { None } else { job.start_by };
     for (name, at) in [
@@ -124,14 +107,14 @@ fn fields(
         ("lease_until", job.lease_until),
     ] {
         if let Some(at) = at {
-            line(name, &when::both(at, now));
+            line(name, &when::both(at.0, now));
         }
     }
 
-    if let Some(key) = &job.key {
+    if let Some(key) = &job.unique_key {
         let mut text = cell(key, 200);
         if let Some(until) = job.unique_until
-            && until > now
+            && until.0 > now
         {
             text += &format!(" (until {until} at least)");
         }
@@ -141,10 +124,10 @@ fn fields(
         let tags: Vec<String> = job.tags.iter().map(|(name, value)| cell(&format!("{name}={value}"), 200)).collect();
         line("tags", &tags.join(" "));
     }
-    if let Some(group) = &job.group {
+    if let Some(group) = &job.group_key {
         line("group_key", &cell(group, 200));
     }
-    if let Some(trace_parent) = &job.trace_parent {
+    if let Some(trace_parent) = &job.traceparent {
         line("traceparent", trace_parent.as_str());
     }
     if let Some(origin) = &job.enqueued_by {
@@ -162,14 +145,14 @@ fn fields(
     }
 
     if let Some(worker) = &job.worker {
-        let claimed = job.status == Status::Pending && job.lease_until.is_some();
+        let claimed = status == Status::Pending && job.lease_until.is_some();
         line("worker", &format!("{}{}", cell(worker, 200), if claimed { " (claimed, not started)" } else { "" }));
     }
     if let Some(digest) = attempts.last().and_then(|attempt| attempt.digest.as_deref()) {
         line("digest", &format!("{} (latest attempt)", render::short_digest(digest)));
     }
-    line("payload", &cell(&job.payload, 400));
-    if let Some(result) = &job.result {
+    line("payload", &cell(payload, 400));
+    if let Some(result) = result {
         line("result", &cell(result, 400));
     }
     lines.join("\n")

@@ -1,15 +1,13 @@
 //! `jobq signal`: sends a signal to a job.
 
-use jobq_daemon::api::addition::Addition;
-use jobq_daemon::api::jobs::lookup::job_id;
-use jobq_daemon::api::jobs::signal::{self, SentSignal};
-use jobq_queue::{Id, JobType, Key, OpenMode, Recipient, WriteContext};
+use jobq_daemon::api::jobs::signal::{NewSignal, SentSignal};
+use jobq_queue::{Id, JobType, Key, Recipient};
 
-use crate::args::input::read_signal;
-use crate::context::Context;
+use crate::args::input::{read_signal, to_json};
+use crate::client::Call;
+use crate::context::{Access, Context};
 use crate::exit::{Code, Failure};
-use crate::print::output;
-use crate::print::output::{Format, cell, print_stderr};
+use crate::print::output::{self, Format, cell, print_stderr};
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -73,20 +71,17 @@ impl Args {
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let (recipient, name, value) = args.parts()?;
     let signal = read_signal(name, value)?;
-    let settings = context.queue_settings()?;
-    context.read_tenants(&settings);
-    let store = context.open(&settings, OpenMode::Existing)?;
-    let sent = context.block_on(async {
-        let recipient = match recipient {
-            Recipient::Id(typed) => Recipient::Id(job_id(&*store, &typed).await?),
-            by_key @ Recipient::Key(..) => by_key,
-        };
-        let write = Addition::of_signal(&*store, &recipient, &signal)
-            .await?
-            .admit(&*store, WriteContext::local(), &settings)
-            .await?;
-        Ok(signal::send(&*store, &write, recipient, signal).await?.map_err(|refusal| refusal.failure)?)
-    })?;
+    let value = Some(to_json(signal.value().to_owned())?);
+    let mut fields = NewSignal { id: None, r#type: None, key: None, name: signal.name().to_owned(), value };
+    match recipient {
+        Recipient::Id(id) => fields.id = Some(id.to_string()),
+        Recipient::Key(job_type, key) => {
+            fields.r#type = Some(job_type.to_string());
+            fields.key = Some(key.as_str().to_owned());
+        }
+    }
+    let call = Call::post("/v1/signals").json(&fields)?;
+    let sent: SentSignal = context.call(Access::Write, async |client| client.send(call).await)?;
     match context.format() {
         Format::Table => print_stderr(describe(&sent)),
         format => output::one(format, &sent, String::new)?,

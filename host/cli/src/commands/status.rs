@@ -1,18 +1,16 @@
 //! `jobq status`: how many jobs there are in each state and of each type, and which daemons run.
 
-use std::path::Path;
-
-use bytesize::ByteSize;
 use comfy_table::{Cell, Color};
-use jobq_daemon::api::fleet::{daemons, pauses, settings};
+use jobq_daemon::api::fleet::daemons::{self, DaemonObject};
 use jobq_daemon::api::format::when;
-use jobq_daemon::api::status::{StatusObject, count};
-use jobq_queue::{Daemon, Overview, PauseScope, Status, Storage, Timestamp, TypeOverview, TypeStates, summary};
+use jobq_daemon::api::status::{QueueStatus, TypeCounts};
+use jobq_queue::{Counts, Status, Timestamp, summary};
 
-use crate::context::Context;
-use crate::exit::Code;
-use crate::print::output::{Column, cell};
-use crate::print::{output, render, terminal};
+use crate::client::{Call, Client, Refusal};
+use crate::context::{Access, Context};
+use crate::exit::{Code, Failure};
+use crate::print::output::{self, Column, cell};
+use crate::print::{render, terminal};
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -27,10 +25,6 @@ Examples:
   jobq status --limits  # how close attempts come to timeout, fuel and memory
   jobq status -o json | jq .dead";
 
-/// `jobq status` prints a note if the database's disk has fewer free bytes than this, because the write-ahead log alone
-/// may use them up.
-const LOW_DISK_SPACE: u64 = 64 << 20;
-
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Show details for each job type, including its rate limit and plugin version
@@ -42,82 +36,49 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
-    let settings = context.queue_settings()?;
-    let store = context.open_to_read(&settings)?;
-    context.block_on(async {
-        let overview = store.overview().await?;
-        let running = daemons::running(&*store).await?;
-        let states = store.types().await?;
-        let storage = store.storage().await?;
-
-        let now = store.now();
-        let report = StatusObject::new(&overview, &running, &states, &settings, now);
-        output::one_coloured(context.format(), &report, || {
-            let mut text = render_text(&overview, &running, &states, &report, now);
-            if let Some(file) = settings.queue.database.file()
-                && let Some(note) = low_disk_space_warning(&storage, file)
-            {
-                text += &format!("\nnote: {note}");
-            }
-            text
-        })?;
+    context.call(Access::Read, async |client| {
+        let report = read(client).await?;
+        output::one_coloured(context.format(), &report.status, || render_text(&report, client.now()))?;
         Ok(Code::Ok)
     })
 }
 
-/// Returns a note if the database's disk is full or nearly full.
-fn low_disk_space_warning(storage: &Storage, database: &Path) -> Option<String> {
-    let free = storage.free.filter(|free| *free < LOW_DISK_SPACE)?;
-    let free = ByteSize::b(free);
-    let database = database.display();
-    Some(format!("the disk of `{database}` has {free} left: without space, no job can be enqueued, run or recorded"))
+/// Returns the state of the whole queue.
+pub(crate) async fn read(client: &Client) -> anyhow::Result<QueueStatus> {
+    match client.send(Call::get("/v1/status")).await {
+        Err(error)
+            if Refusal::behind(&error).is_some() && client.is_limited().await.is_ok_and(|is_limited| is_limited) =>
+        {
+            Err(Failure::usage(error.to_string()).hint("`jobq status --types` shows the token's own types").into())
+        }
+        read => read,
+    }
 }
 
-fn render_text(
-    overview: &Overview,
-    running: &[Daemon],
-    states: &TypeStates,
-    report: &StatusObject,
-    now: Timestamp,
-) -> String {
-    let mut blocks = vec![summary(&overview.counts)];
-    if !overview.types.is_empty() {
+fn render_text(QueueStatus { status, warnings, .. }: &QueueStatus, now: Timestamp) -> String {
+    let mut blocks = vec![summary(&Counts::from(&status.counts))];
+    if !status.types.is_empty() {
         blocks.push(String::new());
-        blocks.push(type_table(&overview.types, now));
+        blocks.push(type_table(&status.types, now));
     }
     blocks.push(String::new());
-    blocks.push(daemon_table(running, now));
-    blocks.extend(settings::notes(running, None).into_iter().map(render::note));
-    blocks.extend(paused(states, now).into_iter().map(render::note));
-    blocks.extend(daemons::mixed_versions(running, now).into_iter().map(render::note));
-    let unserved = report.types.iter().filter_map(|found| found.unserved.as_ref());
-    blocks.extend(unserved.map(render::note));
-    blocks.extend(overview.types.iter().filter_map(stuck_note).map(render::note));
+    blocks.push(daemon_table(&status.daemons, now));
+
+    blocks.extend(warnings.iter().map(render::note));
+    blocks.extend(status.paused.iter().map(|pause| render::note(pause.describe(now))));
+    blocks.extend(status.types.iter().filter_map(|found| found.unserved.as_ref()).map(render::note));
+    blocks.extend(status.types.iter().filter_map(stuck_note).map(render::note));
     blocks.join("\n")
 }
 
-fn stuck_note(found: &TypeOverview) -> Option<String> {
+fn stuck_note(found: &TypeCounts) -> Option<String> {
     let jobs = match found.stuck {
         0 => return None,
         1 => "1 job is".to_owned(),
         count => format!("{count} jobs are"),
     };
-    let job_type = cell(&found.job_type, 64);
+    let job_type = cell(&found.r#type, 64);
     Some(format!("{jobs} stuck on code of `{job_type}` that doesn't fit the history: see `jobq list --status stuck`"))
-}
-
-/// Returns one line for each pause. If the whole queue is paused, that line comes first.
-pub(crate) fn paused(states: &TypeStates, now: Timestamp) -> Vec<String> {
-    let mut lines = Vec::new();
-    if let Some(pause) = &states.all {
-        lines.push(pauses::describe(&PauseScope::AllTypes.to_string(), pause, now));
-    }
-    for (name, state) in &states.by_type {
-        if let Some(pause) = &state.pause {
-            lines.push(pauses::describe(&format!("`{}`", cell(name, 64)), pause, now));
-        }
-    }
-    lines
 }
 
 /// Returns a table cell with a number of jobs, in the colour of their state unless it is zero.
@@ -125,7 +86,7 @@ pub(crate) fn counted(count: u64, status: Status) -> Cell {
     Cell::new(count).fg(if count > 0 { terminal::status_colour(status) } else { Color::Reset })
 }
 
-fn type_table(types: &[TypeOverview], now: Timestamp) -> String {
+fn type_table(types: &[TypeCounts], now: Timestamp) -> String {
     let columns = [
         Column::Cut("TYPE"),
         Column::Whole("PENDING"),
@@ -134,32 +95,31 @@ fn type_table(types: &[TypeOverview], now: Timestamp) -> String {
         Column::Whole("DEAD"),
         Column::Whole("OLDEST DUE"),
     ];
-    let row = |found: &TypeOverview| {
-        let counted = |status| counted(count(&found.counts, status), status);
+    let row = |found: &TypeCounts| {
         [
-            Cell::new(cell(&found.job_type, 64)),
-            counted(Status::Pending),
-            counted(Status::Running),
-            counted(Status::Failed),
-            counted(Status::Dead),
-            Cell::new(found.oldest_due.map_or_else(|| "-".to_owned(), |at| when::relative(at, now))),
+            Cell::new(cell(&found.r#type, 64)),
+            counted(found.pending, Status::Pending),
+            counted(found.running, Status::Running),
+            counted(found.failed, Status::Failed),
+            counted(found.dead, Status::Dead),
+            Cell::new(found.oldest_due.map_or_else(|| "-".to_owned(), |at| when::relative(at.0, now))),
         ]
     };
     output::table(columns, types.iter().map(row))
 }
 
 /// Formats the running daemons, or a message if there are none.
-pub(crate) fn daemon_table(running: &[Daemon], now: Timestamp) -> String {
+pub(crate) fn daemon_table(running: &[DaemonObject], now: Timestamp) -> String {
     if running.is_empty() {
-        return daemons::describe(running);
+        return daemons::describe(&[]);
     }
     let columns = [Column::Cut("DAEMON"), Column::Whole("STARTED"), Column::Whole("SEEN"), Column::Whole("BUSY")];
-    let row = |daemon: &Daemon| {
+    let row = |daemon: &DaemonObject| {
         let paused = if daemon.paused_at.is_some() { ", paused" } else { "" };
         [
             cell(&daemon.worker, 200),
-            when::relative(daemon.started_at, now),
-            when::relative(daemon.seen_at, now),
+            when::relative(daemon.started_at.0, now),
+            when::relative(daemon.seen_at.0, now),
             format!("{} of {} slots{paused}", daemon.busy, daemon.slots),
         ]
     };

@@ -2,30 +2,48 @@
 
 use comfy_table::Cell;
 use jobq_daemon::api::fleet::daemons::DaemonObject;
-use jobq_daemon::api::fleet::types::{TypeFacts, TypeObject, Types};
+use jobq_daemon::api::fleet::pauses::PauseObject;
+use jobq_daemon::api::fleet::types::{TypeObject, Types};
 use jobq_daemon::api::format::when;
-use jobq_queue::Status;
+use jobq_daemon::api::status::QueueStatus;
+use jobq_queue::{Status, Timestamp};
+use serde::Serialize;
 
 use super::status;
-use crate::context::Context;
+use crate::client::Call;
+use crate::context::{Access, Context};
 use crate::exit::Code;
-use crate::print::output::{Column, cell};
-use crate::print::{output, render};
+use crate::print::output::{self, Column, cell, print_stderr};
+use crate::print::render;
 
-pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
-    let settings = context.queue_settings()?;
-    let store = context.open_to_read(&settings)?;
-    let found = context.block_on(async { Ok(TypeFacts::read(&*store).await?) })?;
-    let report = Types {
-        types: TypeObject::all(&found, &settings),
-        daemons: found.daemons.iter().map(DaemonObject::from).collect(),
-    };
-    output::one_coloured(context.format(), &report, || render_text(&found, &report))?;
-    Ok(Code::Ok)
+/// The JSON form of the output.
+#[derive(Serialize)]
+struct Report {
+    types: Vec<TypeObject>,
+    /// `None` if the token is limited to some job types.
+    daemons: Option<Vec<DaemonObject>>,
 }
 
-fn render_text(found: &TypeFacts, report: &Types) -> String {
-    let now = found.now;
+pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
+    context.call(Access::Read, async |client| {
+        let Types { types, omitted } = client.send(Call::get("/v1/types")).await?;
+        let mut pauses: Vec<PauseObject> = types.iter().filter_map(|row| row.pause.clone()).collect();
+        let mut report = Report { types: types.into_iter().map(|row| row.object).collect(), daemons: None };
+        if !client.is_limited().await? {
+            let QueueStatus { status, .. } = status::read(client).await?;
+            pauses = status.paused;
+            report.daemons = Some(status.daemons);
+        }
+
+        output::one_coloured(context.format(), &report, || render_text(&report, &pauses, client.now()))?;
+        if omitted > 0 {
+            print_stderr(format!("{omitted} idle deployed types are left out; `jobq deployment list` lists them all"));
+        }
+        Ok(Code::Ok)
+    })
+}
+
+fn render_text(report: &Report, pauses: &[PauseObject], now: Timestamp) -> String {
     let columns = [
         Column::Cut("TYPE"),
         Column::Whole("PENDING"),
@@ -59,8 +77,8 @@ fn render_text(found: &TypeFacts, report: &Types) -> String {
         blocks.push(output::table(columns, report.types.iter().map(row)));
         blocks.push(String::new());
     }
-    blocks.push(status::daemon_table(&found.daemons, now));
-    blocks.extend(status::paused(&found.states, now).into_iter().map(render::note));
+    blocks.extend(report.daemons.iter().map(|daemons| status::daemon_table(daemons, now)));
+    blocks.extend(pauses.iter().map(|pause| render::note(pause.describe(now))));
     blocks.extend(report.types.iter().filter_map(|found| found.unserved.as_ref()).map(render::note));
     blocks.join("\n")
 }

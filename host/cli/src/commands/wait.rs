@@ -1,33 +1,29 @@
 //! `jobq wait` and `enqueue --wait`: wait for jobs to finish, with a progress line on terminals.
 
+use std::collections::{HashSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use jobq_config::Settings;
-use jobq_daemon::api::fleet::daemons;
-use jobq_daemon::api::fleet::daemons::Service;
 use jobq_daemon::api::format::cell::first_line;
 use jobq_daemon::api::format::when;
-use jobq_daemon::api::jobs::job;
-use jobq_daemon::api::jobs::lookup::job_id;
-use jobq_daemon::api::jobs::waits::Suspension;
-use jobq_queue::{ChangeCursor, Id, Job, Status, Store, Timestamp};
+use jobq_daemon::api::jobs::job::{Job, JobDetails, Progress};
+use jobq_daemon::api::jobs::lookup::no_such_job;
+use jobq_daemon::api::jobs::watch::{MAX_WATCHED, Unfinished, Watch, Watched, WatchedJob};
+use jobq_queue::{Id, Status, Timestamp};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::args::parse;
-use crate::context::Context;
-use crate::exit::{Code, report_error};
-use crate::print::output;
-use crate::print::output::Format;
+use crate::client::{Call, Client, job_path};
+use crate::context::{Access, Context};
+use crate::exit::{Code, Failure, report_error};
+use crate::print::output::{self, Format};
 use crate::print::terminal::LiveLine;
 
-/// How often to check the queue for changes if the store doesn't receive change notifications.
-pub(super) const POLL: Duration = Duration::from_millis(20);
+/// How long a request waits for a job to finish, before the progress of the others is shown again.
+const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
 
-/// How often to check the queue for changes if the store does receive change notifications, in case one is missed.
-pub(super) const MAX_POLL: Duration = Duration::from_secs(1);
-
-const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
+/// How long the last request may take after `--timeout` has ended, if the daemon has stopped responding.
+const OVERTIME: Duration = Duration::from_secs(5);
 
 /// How long to wait before noting that the plugin isn't ready, if there is no progress line.
 const LONG_WAIT: Duration = Duration::from_secs(5);
@@ -65,73 +61,125 @@ pub(crate) struct Args {
     timeout: Option<Duration>,
 }
 
+/// What a wait does if no running daemon can load the handler of its first job.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OnLoadError {
+    KeepWaiting,
+    Fail,
+}
+
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.queue_settings()?;
-    let store = context.open_to_read(&settings)?;
-    context.block_on(async {
+    context.call(Access::Read, async |client| {
+        let typed: Vec<String> = args.ids.iter().map(Id::to_string).collect();
         let mut ids = Vec::new();
-        for typed in &args.ids {
-            let id = job_id(&*store, typed).await?;
-            if !ids.contains(&id) {
-                ids.push(id);
+        let mut seen = HashSet::new();
+        for batch in typed.chunks(MAX_WATCHED) {
+            for job in watch(client, batch, None).await?.jobs {
+                if job.state.is_none() {
+                    return Err(no_such_job(&Id::stored(&job.id)).into());
+                }
+                if seen.insert(job.id.clone()) {
+                    ids.push(job.id);
+                }
             }
         }
-        await_end(&*store, ids, args.timeout, &settings, context.format()).await
+        await_end(client, ids, args.timeout, OnLoadError::KeepWaiting, context.format()).await
     })
+}
+
+/// Returns the state of up to [`MAX_WATCHED`] jobs, after waiting up to `wait` for one of them to finish.
+pub(crate) async fn watch(client: &Client, ids: &[String], wait: Option<Duration>) -> anyhow::Result<Watched> {
+    let request = Watch { ids: ids.to_vec(), wait: wait.map(|wait| format!("{}ms", wait.as_millis())) };
+    client.send(Call::post("/v1/jobs/wait").harmless().json(&request)?).await
 }
 
 /// Waits until all of the jobs have ended and prints each; the exit code says how they ended.
 pub(crate) async fn await_end(
-    store: &dyn Store,
-    ids: Vec<Id>,
+    client: &Client,
+    ids: Vec<String>,
     limit: Option<Duration>,
-    settings: &Settings,
+    on_load_error: OnLoadError,
     format: Format,
 ) -> anyhow::Result<Code> {
     let mut printer = Printer { format, is_single_job: ids.len() == 1, ended: Vec::new(), code: Code::Ok };
-    let mut watch = Watch::start(limit, ids.len())?;
-    let mut left = ids;
-    let mut reason = None;
+    let mut progress = ProgressLine::start(ids.len())?;
+    let mut round = Round::read(client, ids, None).await?;
     loop {
-        let mut unfinished = Vec::new();
-        let mut ended = Vec::new();
-        for id in left {
-            match store.find(&id).await? {
-                Some(job) if !job.status.is_terminal() => unfinished.push(job),
-                found => ended.push((id, found)),
-            }
-        }
-        watch.clear_line(&unfinished, &ended);
-        for (id, job) in &ended {
-            printer.ended(id, job.as_ref(), store.now())?;
-            if printer.is_single_job && was_denied(store, id).await? {
+        progress.clear(&round);
+        for job in std::mem::take(&mut round.ended) {
+            let id = job.id.clone();
+            printer.ended(job)?;
+            if printer.is_single_job && was_denied(client, &id).await {
                 output::print_stderr(format!(
                     "note: the job was denied access, so work may be missing; `jobq logs {id}` shows what to grant"
                 ));
             }
         }
+        let Some(first) = &round.first else { return printer.finish() };
+        if on_load_error == OnLoadError::Fail
+            && let Some(error) = &first.load_error
+        {
+            let hint = format!("the job stays in the queue, and runs once that is fixed: `jobq wait {}`", first.job.id);
+            return Err(Failure::new(Code::Problems, error).hint(hint).into());
+        }
+        progress.show(first, round.unfinished.len(), client.now());
 
-        let Some(first) = unfinished.first() else { return printer.finish() };
-        watch.note_failure(first, store.now());
-        if first.status == Status::Pending {
-            watch.wait = Suspension::read(store, &first.id).await?;
-            let running = daemons::running(store).await?;
-            watch.service = Service::of(&settings.resolve(&first.job_type), &running);
-        }
-        // A timeout or Ctrl-C takes effect only here, after one more read, so that a job that ended just in time isn't
-        // reported as unfinished.
-        if let Some(reason) = reason {
-            printer.code = watch.give_up(reason, &unfinished, store.now());
-            return printer.finish();
-        }
-        reason = watch.until_change(store, &unfinished).await?;
-        left = unfinished.into_iter().map(|job| job.id).collect();
+        // A timeout takes effect only after a last look, so that a job that ended just in time isn't reported as
+        // unfinished.
+        let left = limit.map_or(REFRESH_INTERVAL, |limit| limit.saturating_sub(progress.started.elapsed()));
+        let ids = round.unfinished.iter().map(|job| job.id.clone()).collect();
+        let reason = tokio::select! {
+            biased;
+            () = std::future::ready(()), if left.is_zero() => StopReason::TimedOut,
+            () = interrupt(&mut progress.terminal) => StopReason::Interrupted,
+            () = tokio::time::sleep(left + OVERTIME), if limit.is_some() => StopReason::TimedOut,
+            next = Round::read(client, ids, Some(left.min(REFRESH_INTERVAL))) => {
+                round = next?;
+                continue;
+            }
+        };
+        printer.code = progress.give_up(reason, first, &round.unfinished);
+        return printer.finish();
     }
 }
 
-/// Whether the sandbox denied something to the job's latest attempt.
-async fn was_denied(store: &dyn Store, id: &Id) -> anyhow::Result<bool> {
-    Ok(store.attempts(id).await?.last().is_some_and(|attempt| attempt.denied))
+/// One look at all the jobs that are still awaited.
+#[derive(Default)]
+struct Round {
+    /// The jobs that have finished or been deleted.
+    ended: Vec<WatchedJob>,
+    unfinished: Vec<WatchedJob>,
+    /// More about the first unfinished job.
+    first: Option<Unfinished>,
+}
+
+impl Round {
+    /// Only the first request waits, for up to `wait`.
+    async fn read(client: &Client, ids: Vec<String>, mut wait: Option<Duration>) -> anyhow::Result<Self> {
+        let mut round = Self::default();
+        let mut unread = VecDeque::from(ids);
+        while !unread.is_empty() {
+            let batch: Vec<String> = unread.drain(..unread.len().min(MAX_WATCHED)).collect();
+            let Watched { jobs, unfinished } = watch(client, &batch, wait.take()).await?;
+            round.first = round.first.or(unfinished);
+            for job in jobs {
+                if job.state.is_none() || job.job.is_some() {
+                    round.ended.push(job);
+                } else if job.finished {
+                    unread.push_back(job.id);
+                } else {
+                    round.unfinished.push(job);
+                }
+            }
+        }
+        Ok(round)
+    }
+}
+
+/// Whether the sandbox denied something to the job's latest attempt. The job may have been deleted since.
+async fn was_denied(client: &Client, id: &str) -> bool {
+    let details = client.send::<JobDetails>(Call::get(job_path(id))).await;
+    details.is_ok_and(|details| details.attempts_log.last().is_some_and(|attempt| attempt.denied))
 }
 
 /// Prints jobs as they end.
@@ -139,21 +187,23 @@ struct Printer {
     format: Format,
     is_single_job: bool,
     /// With `-o json`, the ended jobs are collected here and printed as one document.
-    ended: Vec<job::Job>,
+    ended: Vec<Job>,
     /// The most severe exit code so far.
     code: Code,
 }
 
 impl Printer {
-    /// Reports that a job has ended. `job` is `None` if the job was deleted.
-    fn ended(&mut self, id: &Id, job: Option<&Job>, now: Timestamp) -> anyhow::Result<()> {
-        let (message, code) = match job {
+    /// Reports that a job has finished or been deleted.
+    fn ended(&mut self, WatchedJob { id, job, .. }: WatchedJob) -> anyhow::Result<()> {
+        let (message, code) = match job.as_ref().map(|job| &job.summary) {
             None => (Some(format!("job {id} was deleted during the wait")), Code::NotFound),
-            Some(Job { status: Status::Dead, error, .. }) => {
-                let reason = error.as_deref().unwrap_or("no reason given");
+            Some(job) if job.status.0 == Status::Dead => {
+                let reason = job.error.as_deref().unwrap_or("no reason given");
                 (Some(format!("job {id} is dead: {reason}")), Code::Died)
             }
-            Some(Job { status: Status::Cancelled, .. }) => (Some(format!("job {id} was cancelled")), Code::Cancelled),
+            Some(job) if job.status.0 == Status::Cancelled => {
+                (Some(format!("job {id} was cancelled")), Code::Cancelled)
+            }
             Some(_) => (None, Code::Ok),
         };
         if severity(code) > severity(self.code) {
@@ -164,13 +214,14 @@ impl Printer {
         }
 
         let Some(job) = job else { return Ok(()) };
+        let status = job.summary.status.0;
         match self.format {
-            Format::Table if !self.is_single_job => output::print(&format!("{id} {}", job.status)),
-            Format::Table if job.status == Status::Completed => output::print(job.result.as_deref().unwrap_or("")),
+            Format::Table if !self.is_single_job => output::print(&format!("{id} {status}")),
+            Format::Table if status == Status::Completed => output::print(job.result.as_deref().unwrap_or("")),
             Format::Table => Ok(()),
-            Format::Ndjson => output::one(self.format, &job::Job::new(job, now), String::new),
+            Format::Ndjson => output::one(self.format, &job, String::new),
             Format::Json => {
-                self.ended.push(job::Job::new(job, now));
+                self.ended.push(job);
                 Ok(())
             }
         }
@@ -205,86 +256,75 @@ enum StopReason {
     Interrupted,
 }
 
-/// Waits for changes to the queue, and keeps the progress line up to date.
-struct Watch {
+/// Tells the user what the wait is for: with a line that is redrawn on a terminal, and otherwise with a few notes.
+struct ProgressLine {
     started: Instant,
-    limit: Option<Duration>,
     /// The number of jobs that the command waits for, including those that have ended.
     count: usize,
-    /// The progress line and a Ctrl-C listener, if stderr is a terminal. Ctrl-C is caught so that the line can be
-    /// erased before the exit. Without a terminal, it just ends the process.
+    /// The line and a Ctrl-C listener, if stderr is a terminal. Ctrl-C is caught so that the line can be erased before
+    /// the exit. Without a terminal, it just ends the process.
     terminal: Option<(LiveLine, Signal)>,
-    /// Whether a running daemon serves the type of the first unfinished job. Only updated while that job is pending.
-    service: Service,
-    /// What the handler of the first unfinished job is waiting for.
-    wait: Option<Suspension>,
-    /// The last change of the queue that was seen.
-    seen: ChangeCursor,
-    /// The last value of `service` that was explained in a note.
-    noted: Option<Service>,
+    /// The last problem with the handler that was reported in a note.
+    noted_problem: Option<String>,
     /// The fencing token of the last failed attempt that was reported in a note.
     noted_failure: Option<i64>,
 }
 
-impl Watch {
-    fn start(limit: Option<Duration>, count: usize) -> anyhow::Result<Self> {
+impl ProgressLine {
+    fn start(count: usize) -> anyhow::Result<Self> {
         let terminal = match LiveLine::on_stderr() {
             Some(line) => Some((line, signal(SignalKind::interrupt()).context("cannot listen for signals")?)),
             None => None,
         };
-        Ok(Self {
-            started: Instant::now(),
-            limit,
-            count,
-            terminal,
-            service: Service::Served,
-            wait: None,
-            seen: ChangeCursor::default(),
-            noted: None,
-            noted_failure: None,
-        })
+        Ok(Self { started: Instant::now(), count, terminal, noted_problem: None, noted_failure: None })
     }
 
-    /// Waits for a write to the queue. Returns a reason if the wait timed out or was interrupted first.
-    async fn until_change(&mut self, store: &dyn Store, unfinished: &[Job]) -> anyhow::Result<Option<StopReason>> {
-        let mut drawn: Option<Instant> = None;
-        loop {
-            let left = self.limit.map(|limit| limit.saturating_sub(self.started.elapsed()));
-            if left == Some(Duration::ZERO) {
-                return Ok(Some(StopReason::TimedOut));
-            }
-            if drawn.is_none_or(|drawn| drawn.elapsed() >= REDRAW_INTERVAL) {
-                self.draw(unfinished, store.now());
-                self.note_plugin_state(unfinished);
-                drawn = Some(Instant::now());
-            }
-            let pause = left.map_or(REDRAW_INTERVAL, |left| left.min(REDRAW_INTERVAL));
-            tokio::select! {
-                change = store.wait_for_change(self.seen, POLL, MAX_POLL) => {
-                    self.seen = change?;
-                    return Ok(None);
-                }
-                () = tokio::time::sleep(pause) => {}
-                () = interrupt(&mut self.terminal) => return Ok(Some(StopReason::Interrupted)),
-            }
+    /// Describes the `first` of the `unfinished` jobs.
+    fn show(&mut self, first: &Unfinished, unfinished: usize, now: Timestamp) {
+        let job = &first.job;
+        if let Some((line, _)) = &mut self.terminal {
+            let waited = when::coarse(self.started.elapsed());
+            let ended = self.count - unfinished;
+            let count = if self.count > 1 { format!("{ended} of {} ended, ", self.count) } else { String::new() };
+            return line.draw(&format!("{count}{} {waited}: {}", job.r#type, activity(first, now)));
+        }
+
+        if job.status.0 == Status::Failed && self.count == 1 && self.noted_failure != Some(job.lease) {
+            output::print_stderr(format!("note: {}", first_line(&activity(first, now), MAX_NOTE)));
+            self.noted_failure = Some(job.lease);
+        }
+        if first.is_due_to_handler
+            && self.started.elapsed() >= LONG_WAIT
+            && first.unserved != self.noted_problem
+            && let Some(problem) = &first.unserved
+        {
+            output::print_stderr(format!("note: {problem}"));
+            self.noted_problem = Some(problem.clone());
+        }
+    }
+
+    /// Erases the line, so that the jobs that have ended can be printed. If none is unfinished, it is removed for good.
+    fn clear(&mut self, round: &Round) {
+        if round.unfinished.is_empty() {
+            self.terminal = None;
+        } else if !round.ended.is_empty()
+            && let Some((line, _)) = &mut self.terminal
+        {
+            line.clear();
         }
     }
 
     /// Reports the jobs that are still unfinished after a timeout or Ctrl-C, and returns the exit code.
-    fn give_up(&mut self, reason: StopReason, unfinished: &[Job], now: Timestamp) -> Code {
+    fn give_up(&mut self, reason: StopReason, first: &Unfinished, unfinished: &[WatchedJob]) -> Code {
         self.terminal = None;
-        for (index, job) in unfinished.iter().take(LISTED).enumerate() {
-            let id = &job.id;
-            let status = job.status_name(now);
+        let mut hint = Some(hint(first));
+        for WatchedJob { id, state, .. } in unfinished.iter().take(LISTED) {
+            let state = state.as_deref().unwrap_or_default();
             let message = match reason {
-                StopReason::TimedOut => format!("job {id} is still {status} after {:.1?}", self.started.elapsed()),
-                StopReason::Interrupted => format!("interrupted; job {id} is {status}"),
+                StopReason::TimedOut => format!("job {id} is still {state} after {:.1?}", self.started.elapsed()),
+                StopReason::Interrupted => format!("interrupted; job {id} is {state}"),
             };
-            if index == 0 {
-                report_error(&message, Some(&self.hint(job, now)));
-            } else {
-                report_error(&message, None);
-            }
+            report_error(&message, hint.take().as_deref());
         }
         let more = unfinished.len().saturating_sub(LISTED);
         if more > 0 {
@@ -293,75 +333,6 @@ impl Watch {
         match reason {
             StopReason::TimedOut => Code::TimedOut,
             StopReason::Interrupted => Code::Interrupted,
-        }
-    }
-
-    /// Suggests what to do about the first unfinished job.
-    fn hint(&self, first: &Job, now: Timestamp) -> String {
-        let id = &first.id;
-        let commands = format!("`jobq show {id}` shows its state, `jobq wait {id}` waits longer");
-        if first.status == Status::Pending
-            && let Some(obstacle) = self.obstacle(first, now)
-        {
-            return format!("{obstacle}; {commands}");
-        }
-        commands
-    }
-
-    /// Explains why the first unfinished job hasn't started. The answer is valid only while that job is pending,
-    /// because `wait` and `service` aren't updated otherwise.
-    fn obstacle(&self, first: &Job, now: Timestamp) -> Option<String> {
-        match &self.wait {
-            Some(wait) => Some(format!("it waits for {}", wait.describe(now))),
-            None => self.service.advice(&first.job_type),
-        }
-    }
-
-    fn draw(&mut self, unfinished: &[Job], now: Timestamp) {
-        let Some(first) = unfinished.first() else { return };
-        let waited = when::coarse(self.started.elapsed());
-        let activity = activity(first, self.obstacle(first, now), now);
-        if let Some((line, _)) = &mut self.terminal {
-            let ended = self.count - unfinished.len();
-            let count = if self.count > 1 { format!("{ended} of {} ended, ", self.count) } else { String::new() };
-            line.draw(&format!("{count}{} {waited}: {activity}", first.job_type));
-        }
-    }
-
-    /// Tells a caller without a terminal, once for each state, that a long wait is due to the plugin.
-    fn note_plugin_state(&mut self, unfinished: &[Job]) {
-        let is_noted = self.noted.as_ref() == Some(&self.service);
-        if self.terminal.is_some() || is_noted || self.started.elapsed() < LONG_WAIT {
-            return;
-        }
-        if let Some(first) = unfinished.first()
-            && first.status == Status::Pending
-            && matches!(self.service, Service::Compiling | Service::Broken | Service::Refused | Service::Held)
-            && let Some(advice) = self.service.advice(&first.job_type)
-        {
-            output::print_stderr(format!("note: {advice}"));
-            self.noted = Some(self.service.clone());
-        }
-    }
-
-    /// Tells a caller without a terminal, once for each attempt, why its only job is waiting for a retry.
-    fn note_failure(&mut self, job: &Job, now: Timestamp) {
-        let is_new_failure = job.status == Status::Failed && self.noted_failure != Some(job.lease);
-        if is_new_failure && self.count == 1 && self.terminal.is_none() {
-            output::print_stderr(format!("note: {}", first_line(&activity(job, None, now), MAX_NOTE)));
-            self.noted_failure = Some(job.lease);
-        }
-    }
-
-    /// Erases the progress line, so that the jobs in `ended` can be printed. If `unfinished` is empty, the progress
-    /// line is removed for good. Otherwise, the next call to `draw` brings it back.
-    fn clear_line(&mut self, unfinished: &[Job], ended: &[(Id, Option<Job>)]) {
-        if unfinished.is_empty() {
-            self.terminal = None;
-        } else if !ended.is_empty()
-            && let Some((line, _)) = &mut self.terminal
-        {
-            line.clear();
         }
     }
 }
@@ -374,16 +345,32 @@ async fn interrupt(terminal: &mut Option<(LiveLine, Signal)>) {
     }
 }
 
+/// Suggests what to do about an unfinished job.
+fn hint(unfinished: &Unfinished) -> String {
+    let id = &unfinished.job.id;
+    let commands = format!("`jobq show {id}` shows its state, `jobq wait {id}` waits longer");
+    match obstacle(unfinished) {
+        Some(obstacle) => format!("{obstacle}; {commands}"),
+        None => commands,
+    }
+}
+
+/// Explains why a pending job hasn't started.
+fn obstacle(unfinished: &Unfinished) -> Option<String> {
+    unfinished.waits_for.as_ref().map(|waits| format!("it waits for {waits}")).or_else(|| unfinished.unserved.clone())
+}
+
 /// What the job is doing, in a few words.
-fn activity(job: &Job, obstacle: Option<String>, now: Timestamp) -> String {
-    let due = when::of_job(job, now);
-    match (job.status, &job.progress) {
-        (Status::Running, Some((percent, message))) => format!("running, {percent}% {message}"),
+fn activity(unfinished: &Unfinished, now: Timestamp) -> String {
+    let job = &unfinished.job;
+    let due = job.when(now);
+    match (job.status.0, &job.progress) {
+        (Status::Running, Some(Progress { percent, message })) => format!("running, {percent}% {message}"),
         (Status::Failed, _) => {
             format!("attempt {} failed, retrying {due}: {}", job.attempts, job.error.as_deref().unwrap_or(""))
         }
-        (Status::Pending, _) => match obstacle {
-            Some(advice) => format!("{}, and {advice}", job.status_name(now)),
+        (Status::Pending, _) => match obstacle(unfinished) {
+            Some(obstacle) => format!("{}, and {obstacle}", job.status_name()),
             None => format!("pending, {due}"),
         },
         (status, _) => status.to_string(),

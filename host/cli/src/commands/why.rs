@@ -1,10 +1,10 @@
 //! `jobq why ID`: explains why a job isn't running.
 
-use jobq_daemon::api::jobs::lookup::job_id;
 use jobq_daemon::api::jobs::why::Why;
 use jobq_queue::Id;
 
-use crate::context::Context;
+use crate::client::{Call, job_path};
+use crate::context::{Access, Context};
 use crate::exit::Code;
 use crate::print::{output, render};
 
@@ -25,12 +25,8 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.queue_settings()?;
-    let store = context.open_to_read(&settings)?;
-    let why = context.block_on(async {
-        let id = job_id(&*store, &args.id).await?;
-        Ok(Why::find(&*store, &id, &settings).await?)
-    })?;
+    let call = Call::get(format!("{}/why", job_path(args.id.as_str())));
+    let why: Why = context.call(Access::Read, async |client| client.send(call).await)?;
     output::one(context.format(), &why, || {
         let notes = why.notes.iter().map(render::note);
         std::iter::once(why.message.clone()).chain(notes).collect::<Vec<_>>().join("\n")

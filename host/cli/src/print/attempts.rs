@@ -62,7 +62,7 @@ async fn print_log(store: &dyn Store, ended: &EndedAttempt) -> Result<(), StoreE
     loop {
         let page = store.logs(&ended.id, cursor).await?;
         for line in page.lines.iter().filter(|line| line.lease == ended.lease) {
-            print_stderr(format!("  {}", render::indented(&render::log_text(line), 2)));
+            print_stderr(format!("  {}", render::indented(&render::log_text(&line.into()), 2)));
         }
         if !page.has_more {
             return Ok(());

@@ -6,9 +6,8 @@ use bytesize::ByteSize;
 use comfy_table::Cell;
 use jobq_daemon::api::format::cell::first_line;
 use jobq_daemon::api::format::when;
-use jobq_daemon::api::jobs::job::{Attempt, Change};
+use jobq_daemon::api::jobs::job::{Attempt, Change, LogLine};
 use jobq_daemon::api::jobs::waits::Signal;
-use jobq_queue::LogLine;
 
 use super::output::{Column, cell, table};
 use super::terminal;
@@ -98,7 +97,7 @@ pub(crate) fn count(number: u64) -> String {
 
 /// Formats a log line for display. Continuation lines, as in a traceback, are indented under the first.
 pub(crate) fn log_text(line: &LogLine) -> String {
-    let kind = line.level.unwrap_or_else(|| line.source.as_str());
+    let kind = line.level.as_deref().unwrap_or_else(|| line.source.as_str());
     let start = format!("{} #{} {kind:<6} ", line.time, line.attempt);
     let message = indented(&line.message, start.chars().count());
     format!("{start}{message}")

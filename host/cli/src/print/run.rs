@@ -8,7 +8,7 @@ use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job::{Attempt, JobDetails};
 use jobq_daemon::api::jobs::step::{Step, StepState};
 use jobq_daemon::api::jobs::waits::AwaitedJobs;
-use jobq_queue::{Job, Outcome, Status, Timestamp, WaitKind};
+use jobq_queue::{Outcome, Status, Timestamp, WaitKind};
 
 use super::output::{Column, cell, table};
 
@@ -34,13 +34,14 @@ pub(crate) fn without_suspensions(details: &JobDetails) -> Vec<Attempt> {
 }
 
 /// Says how much time has passed since a job with steps first started, and for how much of it the handler ran.
-pub(crate) fn time(job: &Job, details: &JobDetails, now: Timestamp) -> Option<String> {
-    let elapsed = job.completed_at.unwrap_or(now).since(first_start(details)?);
+pub(crate) fn time(details: &JobDetails, now: Timestamp) -> Option<String> {
+    let job = &details.job.summary;
+    let elapsed = job.completed_at.map_or(now, |at| at.0).since(first_start(details)?);
     let mut working = Duration::from_millis(details.attempts_log.iter().map(|attempt| attempt.duration_ms).sum());
-    if job.status == Status::Running
+    if job.status.0 == Status::Running
         && let Some(started_at) = job.started_at
     {
-        working += now.since(started_at);
+        working += now.since(started_at.0);
     }
     Some(format!("{} elapsed, {} working", when::took(elapsed), when::took(working)))
 }

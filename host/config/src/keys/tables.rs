@@ -34,7 +34,7 @@ pub const DEFAULT_RETENTION: Retention = Retention {
 };
 
 /// The highest allowed `max_payload`, in bytes. It stays well below 1 GB, the size at which SQLite rejects a value.
-const MAX_PAYLOAD: u64 = 512 << 20;
+pub const MAX_PAYLOAD: usize = 512 << 20;
 
 /// Reads `[queue]`: where the jobs are kept.
 pub(crate) fn queue(section: &mut Section<'_, '_>, base: &Path) -> Queue {
@@ -51,7 +51,7 @@ pub(crate) fn queue(section: &mut Section<'_, '_>, base: &Path) -> Queue {
     section.key("table", table_name(), &mut queue.table);
     let durability = word(&[("full", Durability::Full), ("normal", Durability::Normal)]);
     section.key("durability", durability, &mut queue.durability);
-    section.key("max_payload", size(1..=MAX_PAYLOAD), &mut queue.max_payload);
+    section.key("max_payload", size(1..=MAX_PAYLOAD as u64), &mut queue.max_payload);
     section.key("indexed_tags", indexed_tags(), &mut queue.indexed_tags);
     queue
 }

@@ -7,36 +7,33 @@ use std::collections::BTreeSet;
 
 use bytesize::ByteSize;
 use jobq_config::Settings;
-use jobq_queue::{Id, Inspector, NewJob, Recipient, ScheduleSpec, Signal, Store, StoreError, WriteContext};
+use jobq_queue::{Id, Inspector, NewJob, Recipient, ScheduleSpec, Signal, StoreError};
 use jobq_worker::authorization::{Denial, DiskSpace};
-
-use super::jobs::authorize::owners;
-use super::{Failure, RequestError};
 
 /// What a write adds to the queue.
 #[derive(Clone, Debug, Default)]
-pub struct Addition {
+pub(crate) struct Addition {
     /// The job types or patterns that it adds to.
-    pub types: BTreeSet<String>,
+    pub(crate) types: BTreeSet<String>,
     /// The size of its payloads, values or code.
-    pub bytes: usize,
+    pub(crate) bytes: usize,
 }
 
 impl Addition {
     /// Describes a write that adds `bytes` to one job type.
-    pub fn to(job_type: &str, bytes: usize) -> Self {
+    pub(crate) fn to(job_type: &str, bytes: usize) -> Self {
         Self { types: BTreeSet::from([job_type.to_owned()]), bytes }
     }
 
     /// Describes a write that enqueues `jobs`.
-    pub fn of(jobs: &[NewJob]) -> Self {
+    pub(crate) fn of(jobs: &[NewJob]) -> Self {
         let types: BTreeSet<&str> = jobs.iter().map(|job| job.job_type.as_str()).collect();
         let bytes = jobs.iter().map(|job| job.payload.as_str().len()).sum();
         Self { types: types.into_iter().map(str::to_owned).collect(), bytes }
     }
 
     /// Describes a write that sets or runs a schedule.
-    pub fn of_schedule(spec: &ScheduleSpec) -> Self {
+    pub(crate) fn of_schedule(spec: &ScheduleSpec) -> Self {
         Self::to(&spec.job_type, spec.payload.len())
     }
 
@@ -45,7 +42,7 @@ impl Addition {
     /// # Errors
     ///
     /// Fails if the store does.
-    pub async fn to_job(store: &dyn Inspector, id: &Id, bytes: usize) -> Result<Self, StoreError> {
+    pub(crate) async fn to_job(store: &dyn Inspector, id: &Id, bytes: usize) -> Result<Self, StoreError> {
         let types = store.find(id).await?.map(|job| job.job_type).into_iter().collect();
         Ok(Self { types, bytes })
     }
@@ -55,32 +52,16 @@ impl Addition {
     /// # Errors
     ///
     /// Fails if the store does.
-    pub async fn of_signal(store: &dyn Inspector, recipient: &Recipient, signal: &Signal) -> Result<Self, StoreError> {
+    pub(crate) async fn of_signal(
+        store: &dyn Inspector,
+        recipient: &Recipient,
+        signal: &Signal,
+    ) -> Result<Self, StoreError> {
         let bytes = signal.value().len();
         match recipient {
             Recipient::Id(id) => Self::to_job(store, id, bytes).await,
             Recipient::Key(job_type, _) => Ok(Self::to(job_type.as_str(), bytes)),
         }
-    }
-
-    /// Checks the write, and returns `context` with the tenants that it requires.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a type's tenant is suspended, if the write would leave less than `disk_reserve` free on the disk of a
-    /// SQLite database, or if the store fails.
-    pub async fn admit(
-        &self,
-        store: &dyn Store,
-        context: &WriteContext,
-        settings: &Settings,
-    ) -> Result<WriteContext, RequestError> {
-        let disk = match settings.queue.database.file() {
-            Some(_) => DiskSpace::of(&store.storage().await?),
-            None => None,
-        };
-        self.check(disk, settings).map_err(Failure::from)?;
-        Ok(context.requiring(owners(self.types.iter().map(String::as_str), settings)))
     }
 
     /// Checks that no type's tenant is suspended, and that `disk` would still have room for `disk_reserve`.

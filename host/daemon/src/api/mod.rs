@@ -1,16 +1,17 @@
-//! The requests, JSON objects and errors that the command line and the HTTP API share.
+//! The requests, responses and errors of the HTTP API.
 //!
-//! Both validate input and build responses here, so they behave the same. Start with [`jobs::new_job`] for a request
+//! The handlers validate input and build responses here, and the command line uses the same types as a client. Start with [`jobs::new_job`] for a request
 //! and [`jobs::job`] for a response. User errors are reported as a [`Failure`]. The JSON formats are documented in
 //! `docs/reference/json.md`.
 
-pub mod addition;
+pub(crate) mod addition;
 pub mod deployments;
 mod failure;
 pub mod fleet;
 pub mod format;
 pub mod jobs;
 pub mod new_schedule;
+pub mod recent;
 pub mod schedules;
 pub mod status;
 pub mod token;

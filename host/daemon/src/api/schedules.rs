@@ -7,27 +7,47 @@ use jobq_config::{Settings, suggest};
 use jobq_queue::{Daemon, Due, Enqueued, JobType, Schedule, Scheduler, Store, StoreError, Timestamp, WriteContext};
 use jobq_worker::Plan;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::format::cell::cell;
 use super::format::instant::Instant;
+use super::jobs::link::JobLink;
 use super::{Code, Failure, RequestError};
 
 /// The number of upcoming occurrences to show.
 const SHOWN: usize = 5;
 
+/// The schedules, sorted by name.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Schedules {
+    /// One entry per schedule.
+    pub schedules: Vec<ScheduleRow>,
+    /// The names of the schedules in the settings that no daemon has added to the queue yet.
+    pub not_stored: Vec<String>,
+}
+
+/// A schedule and its recent jobs.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ScheduleRow {
+    /// The schedule.
+    #[serde(flatten)]
+    pub object: ScheduleObject,
+    /// Its five most recent jobs, newest first. Empty after the first 200 schedules.
+    pub recent: Vec<JobLink>,
+}
+
 /// A schedule that enqueues recurring jobs.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Schedule")]
 pub struct ScheduleObject {
     /// The schedule's unique name.
     pub name: String,
     /// `toml` if it is defined in the settings, or `sql` if it was added with SQL, the API or `jobq schedule set`.
-    source: &'static str,
+    pub source: String,
     /// The type of the jobs that it enqueues.
     pub r#type: String,
     /// The payload of its jobs, as JSON text.
-    payload: String,
+    pub payload: String,
     /// The cron expression, or `null` for an interval schedule.
     pub cron: Option<String>,
     /// The interval in milliseconds, or `null` for a cron schedule.
@@ -35,11 +55,11 @@ pub struct ScheduleObject {
     /// The time zone of `cron`.
     pub zone: String,
     /// How occurrences that were missed while no daemon was running are handled: `last`, `all` or `skip`.
-    missed: String,
+    pub missed: String,
     /// Whether a job is enqueued while an earlier one is unfinished: `allow` or `skip`.
-    overlap: String,
+    pub overlap: String,
     /// The maximum random delay added to each job.
-    jitter_ms: i64,
+    pub jitter_ms: i64,
     /// The next occurrence; `null` until a daemon has computed it.
     pub next_at: Option<Instant>,
     /// The most recent occurrence.
@@ -50,9 +70,6 @@ pub struct ScheduleObject {
     pub error: Option<String>,
     /// The next five occurrences; empty if the schedule is paused or invalid.
     pub upcoming: Vec<Instant>,
-    /// The time zone in which to display the occurrences.
-    #[serde(skip)]
-    pub clock: Option<TimeZone>,
 }
 
 impl ScheduleObject {
@@ -68,7 +85,7 @@ impl ScheduleObject {
         };
         Self {
             name: spec.name,
-            source: if is_from_settings { "toml" } else { "sql" },
+            source: if is_from_settings { "toml" } else { "sql" }.to_owned(),
             r#type: spec.job_type,
             payload: spec.payload,
             cron: spec.cron,
@@ -82,8 +99,13 @@ impl ScheduleObject {
             paused_at: paused_at.map(Instant),
             error,
             upcoming: upcoming.into_iter().map(Instant).collect(),
-            clock: plan.map(|plan| plan.zone()),
         }
+    }
+
+    /// Returns the time zone in which to display the occurrences.
+    pub fn clock(&self) -> TimeZone {
+        let zone = if self.cron.is_some() { TimeZone::get(&self.zone).ok() } else { None };
+        zone.unwrap_or(TimeZone::UTC)
     }
 
     /// Like [`new`](Self::new), but reports an error if the schedule is from the settings of none of the `running`
@@ -114,7 +136,7 @@ pub fn upcoming(plan: &Plan, next_at: Option<Timestamp>, now: Timestamp) -> Vec<
 /// # Errors
 ///
 /// Fails if there is no such schedule, or if the store fails.
-pub async fn find(store: &dyn Scheduler, name: &str, settings: &Settings) -> Result<Schedule, RequestError> {
+pub(crate) async fn find(store: &dyn Scheduler, name: &str, settings: &Settings) -> Result<Schedule, RequestError> {
     if JobType::parse(name).is_ok()
         && let Some(schedule) = store.schedule(name).await?
     {
@@ -139,7 +161,7 @@ pub async fn find(store: &dyn Scheduler, name: &str, settings: &Settings) -> Res
 /// # Errors
 ///
 /// Fails if there is no such schedule, or it can't be used.
-pub async fn run_now(
+pub(crate) async fn run_now(
     store: &dyn Store,
     context: &WriteContext,
     name: &str,

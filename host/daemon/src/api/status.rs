@@ -1,44 +1,70 @@
 //! The state of the queue as JSON: job counts by state and type, pauses, and running daemons.
 
+use std::collections::BTreeMap;
+
 use jobq_config::Settings;
 use jobq_queue::{Counts, Daemon, Overview, Status, Timestamp, TypeOverview, TypeStates};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::fleet::daemons::DaemonObject;
 use super::fleet::known_types::unserved;
 use super::fleet::pauses::PauseObject;
 use super::format::instant::Instant;
+use super::recent::{Minute, Rates};
 
 /// The state of the queue.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Status")]
+pub struct QueueStatus {
+    /// The job counts, pauses and daemons.
+    #[serde(flatten)]
+    pub status: StatusObject,
+    /// When the oldest due job of any type became due; `null` if no job is due.
+    pub oldest_due: Option<Instant>,
+    /// The version of jobq.
+    pub version: String,
+    /// The recent throughput of the queue.
+    pub rates: Rates,
+    /// What happened in the last minute.
+    pub last_minute: Minute,
+    /// The same for each type that was active in it.
+    pub last_minute_by_type: BTreeMap<String, Minute>,
+    /// What needs an operator's attention: settings that aren't in effect, daemons that serve different versions, or a
+    /// nearly full disk.
+    pub warnings: Vec<String>,
+}
+
+/// The job counts, pauses and running daemons of the queue.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Overview")]
 pub struct StatusObject {
+    /// The number of jobs in each state.
     #[serde(flatten)]
-    counts: StateCounts,
+    pub counts: StateCounts,
     /// The types that have waiting, running or dead jobs.
     pub types: Vec<TypeCounts>,
     /// The pauses that are in effect.
-    paused: Vec<PauseObject>,
+    pub paused: Vec<PauseObject>,
     /// The running daemons.
-    daemons: Vec<DaemonObject>,
+    pub daemons: Vec<DaemonObject>,
 }
 
 /// The number of jobs in each state.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-pub(crate) struct StateCounts {
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct StateCounts {
     /// The number of pending jobs.
-    pending: u64,
+    pub pending: u64,
     /// The number of running jobs.
-    running: u64,
+    pub running: u64,
     /// The number of completed jobs.
-    completed: u64,
+    pub completed: u64,
     /// The number of jobs that are waiting for a retry.
-    failed: u64,
+    pub failed: u64,
     /// The number of jobs that have failed permanently.
-    dead: u64,
+    pub dead: u64,
     /// The number of cancelled jobs.
-    cancelled: u64,
+    pub cancelled: u64,
 }
 
 impl From<&Counts> for StateCounts {
@@ -54,30 +80,43 @@ impl From<&Counts> for StateCounts {
     }
 }
 
+impl From<&StateCounts> for Counts {
+    fn from(counts: &StateCounts) -> Self {
+        Self::from([
+            (Status::Pending, counts.pending),
+            (Status::Running, counts.running),
+            (Status::Completed, counts.completed),
+            (Status::Failed, counts.failed),
+            (Status::Dead, counts.dead),
+            (Status::Cancelled, counts.cancelled),
+        ])
+    }
+}
+
 /// The job counts of one type.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct TypeCounts {
     /// The job type.
-    r#type: String,
+    pub r#type: String,
     /// The number of pending jobs.
-    pending: u64,
+    pub pending: u64,
     /// The number of running jobs.
-    running: u64,
+    pub running: u64,
     /// The number of jobs that are waiting for a retry.
-    failed: u64,
+    pub failed: u64,
     /// How many of the failed jobs have a history that doesn't fit the code that last ran them.
-    stuck: u64,
+    pub stuck: u64,
     /// The number of jobs that have failed permanently.
-    dead: u64,
+    pub dead: u64,
     /// When the oldest due job became due; `null` if no job is due.
-    pub(crate) oldest_due: Option<Instant>,
+    pub oldest_due: Option<Instant>,
     /// Why its due jobs aren't being run; `null` if they are, or if none is due.
     pub unserved: Option<String>,
 }
 
 impl StatusObject {
     /// Builds the status from the job counts, the `running` daemons and the state of each type.
-    pub fn new(
+    pub(crate) fn new(
         overview: &Overview,
         running: &[Daemon],
         states: &TypeStates,
@@ -104,6 +143,6 @@ impl StatusObject {
 }
 
 /// Returns the number of jobs in a state.
-pub fn count(counts: &Counts, status: Status) -> u64 {
+pub(crate) fn count(counts: &Counts, status: Status) -> u64 {
     counts.get(&status).copied().unwrap_or(0)
 }

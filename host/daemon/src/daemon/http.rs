@@ -1,7 +1,6 @@
 //! Starts the HTTP server of `jobq run`. If that fails, the daemon still runs jobs and keeps retrying.
 
-use std::io;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +13,7 @@ use jobq_sandbox::plugins::Registry;
 use jobq_worker::Pool;
 use tokio::net::{TcpListener, TcpSocket};
 
-use crate::server::{Certificate, Server, Setup, Startup};
+use crate::server::{Certificate, Host, Server, Setup, Startup};
 
 /// The delay between attempts to start the server.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -163,10 +162,7 @@ async fn serve(
     let options = settings.store_options(Some(TIMEOUT));
     let reads = tokio::task::spawn_blocking(|| jobq_queue::open(options, OpenMode::Existing)).await;
     let reads = reads.ok().and_then(Result::ok).unwrap_or_else(|| store.clone());
-    let setup = Setup {
-        store: store.clone(),
-        reads,
-        settings: settings.clone(),
+    let host = Host {
         worker: pool.worker().to_owned(),
         failures: pool.failures(),
         health: pool.health(),
@@ -176,6 +172,7 @@ async fn serve(
         gate: pool.deployment_gate(),
         startup,
     };
+    let setup = Setup { store: store.clone(), reads, settings: settings.clone(), host };
     Server::start(listener, certificate, setup).map_err(|error| error.to_string())
 }
 

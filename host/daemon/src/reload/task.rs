@@ -20,6 +20,7 @@ use super::saved::Saved;
 use super::settling::DEBOUNCE;
 use super::startup::StartupSettings;
 use super::switch;
+use crate::api::fleet::reloads::real_file;
 use crate::preflight;
 
 /// How often the files are checked even without an event, because not every file system sends events.
@@ -332,7 +333,14 @@ impl Reloader {
         let finished = self.finished_request.as_ref();
         let finished_reloads = finished.map_or(0, |request| request.number);
         let changes = finished.map(|request| request.changes.clone()).unwrap_or_default();
-        self.links.reloads.publish(SettingsReport { finished_reloads, changes, problems, ..SettingsReport::default() });
+        let file = real_file(&self.accepted);
+        self.links.reloads.publish(SettingsReport {
+            finished_reloads,
+            file,
+            changes,
+            problems,
+            ..SettingsReport::default()
+        });
     }
 
     /// Runs `work` on another thread, because an unresponsive file system may block forever.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::{Filter, JobSummary, JobTime, Moment, Order, Outcome, PluginReport, Status, StoreError, Timestamp};
-use jobq_worker::FailedAttempt;
+use jobq_worker::{FailedAttempt, Failures};
 use serde::Serialize;
 use tokio::sync::broadcast;
 
@@ -69,11 +69,11 @@ struct PluginEvent<'p> {
 }
 
 /// Publishes events to the feed until the task is aborted.
-pub(super) async fn run(app: Arc<App>) {
+pub(super) async fn run(app: Arc<App>, failures: Failures) {
     loop {
         app.feed.joined().await;
         let mut notifier = app.notifier.listen();
-        let mut seen = Seen::new(app.failures.subscribe(), app.reads.now());
+        let mut seen = Seen::new(failures.subscribe(), app.reads.now());
         while app.feed.has_readers() {
             // An error can be ignored, because the next poll announces whatever this poll missed.
             _ = seen.announce(&app).await;

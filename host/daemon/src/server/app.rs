@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use jobq_config::Settings;
 use jobq_hosting::{Loader, TenantAdmin};
-use jobq_queue::{Counts, Overview, Status, Store, StoreError, TenantName, TypePattern, WriteContext};
-use jobq_sandbox::plugins::Registry;
-use jobq_worker::authorization::Denial;
-use jobq_worker::{Backlog, DeploymentGate, ExternalWorkers, Failures, Health};
+use jobq_queue::{Counts, JobType, Overview, Status, Store, StoreError, TenantName, TypePattern, WriteContext};
+use jobq_sandbox::plugins::{PluginTypes, Registry};
+use jobq_worker::authorization::DiskSpace;
+use jobq_worker::{Backlog, DeploymentGate, ExternalWorkers, Failures, GateError, Health, Room};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -16,18 +16,25 @@ use super::change_notifier::ChangeNotifier;
 use super::feed::Feed;
 use super::limits::capacity::Capacity;
 use super::limits::unsent::Unsent;
+use super::problem::Problem;
 use crate::api::addition::Addition;
 use crate::api::jobs::authorize::owners;
 use crate::api::jobs::change::Queue;
 use crate::api::jobs::dead_groups::DeadGroups;
 use crate::api::status::count;
 
+/// What a daemon's server is started with.
 pub(crate) struct Setup {
     /// The store that the daemon's worker pool uses. Enqueueing through it wakes the pool immediately.
     pub(crate) store: Arc<dyn Store>,
     /// A second store for the same queue. It has its own threads, so that slow reads don't delay the worker pool.
     pub(crate) reads: Arc<dyn Store>,
     pub(crate) settings: Settings,
+    pub(crate) host: Host,
+}
+
+/// The parts of the daemon that serves the API.
+pub(crate) struct Host {
     /// The daemon's name in the `worker` column.
     pub(crate) worker: String,
     /// Broadcasts the attempts that fail in this daemon, for the event feed.
@@ -48,14 +55,11 @@ pub(crate) type Startup = watch::Receiver<Option<&'static str>>;
 
 /// The state that all request handlers share.
 pub(super) struct App {
-    /// The daemon's own store, which is used for writes.
+    /// The store that is used for writes. In a daemon, it is the worker pool's.
     pub(super) store: Arc<dyn Store>,
-    /// A second store for the same queue, so that long reads don't delay the daemon.
+    /// In a daemon, a second store for the same queue, so that long reads don't delay the pool.
     pub(super) reads: Arc<dyn Store>,
     settings: watch::Sender<Arc<Settings>>,
-    /// The daemon's name in the `worker` column.
-    pub(super) worker: String,
-    pub(super) startup: Startup,
     /// Cancelled when the daemon begins to stop. It then claims no jobs for external workers either.
     pub(super) stopping: CancellationToken,
     /// Cancelled when the server stops, which ends long polls and streams.
@@ -74,27 +78,17 @@ pub(super) struct App {
     pub(super) backlog: Arc<Backlog>,
     /// The events that `/v1/events` streams.
     pub(super) feed: Arc<Feed>,
-    pub(super) failures: Failures,
-    pub(super) health: Health,
-    /// Handles the claims and reports of external workers.
-    pub(super) external: ExternalWorkers,
-    pub(super) plugins: Arc<Registry>,
-    pub(super) deployments: Arc<Loader>,
-    /// Admits the jobs of types that have a ceiling.
-    pub(super) gate: DeploymentGate,
+    /// The daemon that serves the API, or `None` if it runs [in a command's process](super::InProcess).
+    pub(super) host: Option<Host>,
 }
 
 impl App {
-    pub(super) fn new(setup: Setup) -> Self {
-        let Setup { store, reads, settings, worker, failures, health, external, plugins, deployments, gate, startup } =
-            setup;
+    pub(super) fn new(store: Arc<dyn Store>, reads: Arc<dyn Store>, settings: Settings, host: Option<Host>) -> Self {
         Self {
-            notifier: ChangeNotifier::start(store.clone(), &health),
+            notifier: ChangeNotifier::start(store.clone(), host.as_ref().map(|host| &host.health)),
             store,
             reads,
             settings: watch::Sender::new(Arc::new(settings)),
-            worker,
-            startup,
             stopping: CancellationToken::new(),
             closing: CancellationToken::new(),
             counts: Cached::default(),
@@ -103,12 +97,32 @@ impl App {
             unsent: Unsent::default(),
             backlog: Backlog::new(TypePattern::any()),
             feed: Arc::default(),
-            failures,
-            health,
-            external,
-            plugins,
-            deployments,
-            gate,
+            host,
+        }
+    }
+
+    /// Returns the daemon that serves the API, for a request that can't do without one.
+    pub(super) fn host(&self) -> Result<&Host, Problem> {
+        let problem = || Problem::bad_request("this needs a running daemon").hint("set JOBQ_URL to its URL");
+        self.host.as_ref().ok_or_else(problem)
+    }
+
+    /// Returns whether `job_type` exists: it has a table in the settings, a plugin file or a deployment.
+    pub(super) async fn is_known(&self, job_type: &JobType) -> Result<bool, StoreError> {
+        if let Some(host) = &self.host {
+            return host.gate.is_known(job_type).await;
+        }
+        let settings = self.settings();
+        let handler = settings.resolve(job_type.as_str()).handler(&PluginTypes::read(&settings.plugins));
+        Ok(handler.is_declared() || !self.reads.deployed_versions(job_type.clone()).await?.is_empty())
+    }
+
+    /// Reserves room for `jobs` new jobs under the `max_pending` of their ceiling. `name` is their type, or a pattern
+    /// that they all match. Only a daemon's clients are bound by that limit.
+    pub(super) async fn reserve(&self, name: &str, jobs: u64) -> Result<Option<Room>, GateError> {
+        match &self.host {
+            Some(host) => host.gate.reserve(name, jobs).await,
+            None => Ok(None),
         }
     }
 
@@ -140,14 +154,19 @@ impl App {
     }
 
     /// Returns the tenants of the queue, under the current settings.
-    pub(super) fn tenants(&self) -> TenantAdmin<'_> {
-        TenantAdmin { store: &*self.store, reads: &*self.reads, settings: self.settings(), plugins: &self.plugins }
+    pub(super) fn tenants(&self) -> Result<TenantAdmin<'_>, Problem> {
+        let plugins = &self.host()?.plugins;
+        Ok(TenantAdmin { store: &*self.store, reads: &*self.reads, settings: self.settings(), plugins })
     }
 
     /// Checks a client's `addition`, and returns the tenants that its write requires.
-    pub(super) async fn admit(&self, token: Option<&str>, addition: &Addition) -> Result<Vec<TenantName>, Denial> {
+    pub(super) async fn admit(&self, token: Option<&str>, addition: &Addition) -> Result<Vec<TenantName>, Problem> {
         let settings = self.settings();
-        let disk = if settings.queue.database.file().is_some() { self.gate.disk().await } else { None };
+        let disk = match &self.host {
+            _ if settings.queue.database.file().is_none() => None,
+            Some(host) => host.gate.disk().await,
+            None => DiskSpace::of(&self.store.storage().await?),
+        };
         addition.check(disk, &settings)?;
         Ok(self.tenants_of(token, addition.types.iter().map(String::as_str)))
     }

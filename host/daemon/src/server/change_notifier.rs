@@ -15,6 +15,9 @@ const PAUSE: Duration = Duration::from_millis(25);
 /// How often to check the database for writes if the store has no way to be notified of them.
 const POLL: Duration = Duration::from_millis(100);
 
+/// The same in a command's process, where every write is another process's.
+const COMMAND_POLL: Duration = Duration::from_millis(20);
+
 /// How often to check the database for writes if the store is notified of them, in case a notification was lost.
 const MAX_POLL: Duration = Duration::from_secs(1);
 
@@ -30,10 +33,14 @@ pub(super) struct ChangeNotifier {
 }
 
 impl ChangeNotifier {
-    pub(super) fn start(store: Arc<dyn Inspector>, health: &Health) -> Self {
+    /// Starts watching `store`. In a daemon, its `health` supervises the task.
+    pub(super) fn start(store: Arc<dyn Inspector>, health: Option<&Health>) -> Self {
         let (beat, beats) = watch::channel(0);
         let listener_added = Arc::new(Notify::new());
-        let task = health.spawn(follow(store, beat, listener_added.clone()));
+        let task = match health {
+            Some(health) => health.spawn(follow(store, POLL, beat, listener_added.clone())),
+            None => tokio::spawn(follow(store, COMMAND_POLL, beat, listener_added.clone())),
+        };
         Self { beats, listener_added, _task: AbortOnDropHandle::new(task) }
     }
 
@@ -46,14 +53,14 @@ impl ChangeNotifier {
     }
 }
 
-async fn follow(store: Arc<dyn Inspector>, beat: watch::Sender<u64>, listener_added: Arc<Notify>) {
+async fn follow(store: Arc<dyn Inspector>, poll: Duration, beat: watch::Sender<u64>, listener_added: Arc<Notify>) {
     let mut seen = ChangeCursor::default();
     loop {
         // The notifier's own receiver isn't a listener.
         while beat.receiver_count() <= 1 {
             listener_added.notified().await;
         }
-        match store.wait_for_change(seen, POLL, MAX_POLL).await {
+        match store.wait_for_change(seen, poll, MAX_POLL).await {
             Ok(cursor) => {
                 seen = cursor;
                 beat.send_modify(|count| *count += 1);

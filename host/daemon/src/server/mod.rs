@@ -1,7 +1,8 @@
 //! The daemon's HTTP server: the `/v1` API, the dashboard, `/openapi.json`, metrics and health checks.
 //!
 //! Start with the route table in `routes.rs`, which also generates the OpenAPI document. A handler parses its request,
-//! calls the store, and responds with an [`api`](crate::api) object or an RFC 9457 problem.
+//! calls the store, and responds with an [`api`](crate::api) object or an RFC 9457 problem. A command that has no
+//! daemon to ask sends its requests to the same handlers, through [`InProcess`].
 
 mod announcer;
 mod app;
@@ -9,6 +10,7 @@ mod cached;
 mod change_notifier;
 mod feed;
 mod handlers;
+mod in_process;
 mod limits;
 mod operation;
 mod paged;
@@ -29,7 +31,9 @@ use tokio::task::JoinHandle;
 use tokio_util::task::AbortOnDropHandle;
 
 use self::app::App;
-pub(crate) use self::app::{Setup, Startup};
+pub(crate) use self::app::{Host, Setup, Startup};
+pub use self::in_process::InProcess;
+pub use self::request::guard::TIME;
 use self::transport::connections;
 pub use self::transport::tls::Certificate;
 use jobq_config::Settings;
@@ -55,10 +59,13 @@ impl Server {
             warn_if_not_valid(certificate);
         }
         let tls = Arc::new(ArcSwapOption::new(certificate.map(Arc::new)));
-        let app = Arc::new(App::new(setup));
+        let Setup { store, reads, settings, host } = setup;
+        let health = host.health.clone();
+        let failures = host.failures.clone();
+        let app = Arc::new(App::new(store, reads, settings, Some(host)));
         let router = routes::router(app.clone());
-        let accepting = app.health.spawn(connections::accept(listener, tls.clone(), router, app.closing.clone()));
-        let announcing = AbortOnDropHandle::new(app.health.spawn(announcer::run(app.clone())));
+        let accepting = health.spawn(connections::accept(listener, tls.clone(), router, app.closing.clone()));
+        let announcing = AbortOnDropHandle::new(health.spawn(announcer::run(app.clone(), failures)));
         Ok(Self { app, address, tls, accepting, _announcing: announcing })
     }
 

@@ -4,6 +4,7 @@ use axum::Json;
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::response::{IntoResponse, Response};
+use jobq_config::Role;
 use jobq_queue::StoreError;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -11,6 +12,7 @@ use tokio::task::JoinError;
 
 use crate::api::jobs::bulk::BulkError;
 use crate::api::jobs::change::Interrupted;
+use crate::api::jobs::selection::JobRefusal;
 use crate::api::jobs::signal::Refusal;
 use crate::api::{Code, Failure, RequestError};
 
@@ -51,6 +53,9 @@ struct Extensions {
     /// The job types in a claim that were refused.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     types: Vec<String>,
+    /// The role that the request needs, if its token is missing or lacks that role.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    role: Option<&'static str>,
 }
 
 /// The error for one job in a bulk request.
@@ -131,6 +136,25 @@ impl Problem {
 
     pub(super) fn is_forbidden(&self) -> bool {
         self.status == StatusCode::FORBIDDEN
+    }
+
+    pub(super) fn is_not_found(&self) -> bool {
+        self.status == StatusCode::NOT_FOUND
+    }
+
+    /// Converts a problem with one job of a request. Fails if the problem concerns the whole request.
+    pub(super) fn into_refusal(self) -> Result<JobRefusal, Self> {
+        let statuses = [StatusCode::BAD_REQUEST, StatusCode::NOT_FOUND, StatusCode::CONFLICT];
+        if !statuses.iter().any(|status| *status == self.status) {
+            return Err(self);
+        }
+        Ok(JobRefusal { status: self.status, detail: self.detail.into(), hint: self.hint.map(Into::into) })
+    }
+
+    /// Sets the `role` member of the response.
+    pub(super) fn about_role(mut self, role: Role) -> Self {
+        self.extensions.role = Some(role.as_str());
+        self
     }
 
     pub(super) fn is_too_large(&self) -> bool {

@@ -18,8 +18,8 @@ use jobq_config::Role;
 use super::app::App;
 use super::handlers::{
     changes, daemons, dashboard, dead, deployments, enqueue, events, health, history, jobs, logs, metrics, plugins,
-    schedules, session, signals, status, steps, tenants, types, usage, work, work_batch, work_steps, work_waits,
-    workers,
+    reloads, schedules, session, signals, status, steps, tenants, types, usage, watch, work, work_batch, work_steps,
+    work_waits, workers,
 };
 use super::limits::capacity::Lane;
 use super::operation::signature::Signature;
@@ -40,26 +40,32 @@ const PLUGINS_OF_TYPE: &str =
 const REQUIRED_STATE: &str =
     "Delete the job only if it is still in this state, such as `dead`, and otherwise fail with 409.";
 
+const SORT: &str = "`created` or `ended` (latest first), or `scheduled` (earliest first). Defaults to `ended` if \
+                    `status` lists only final states, and to `created` otherwise.";
+
+const INCLUDE: &str = "Any of `contents` (each job's payload, result and whole error), `outlook` and `prefix`, \
+                       separated by commas.";
+
 const TRACE: &str = "The trace to continue, for jobs that have no `traceparent` field.";
 
 /// Builds the router and its OpenAPI description together, so that they can't disagree.
 struct Routes {
     app: Arc<App>,
     router: Router<Arc<App>>,
-    description: Description,
+    operations: Vec<Operation>,
 }
 
 impl Routes {
     fn add<T: 'static, A, H: Handler<T, Arc<App>> + Signature<A>>(mut self, operation: Operation, handler: H) -> Self {
         let operation = H::describe(operation);
-        self.description.add(&operation);
         let takes_parameters = operation.takes_parameters();
-        let method = MethodFilter::try_from(operation.method).unwrap_or(MethodFilter::GET);
+        let method = MethodFilter::try_from(operation.method.clone()).unwrap_or(MethodFilter::GET);
         let handler = on(method, handler);
         let handler = if takes_parameters { handler } else { handler.layer(from_fn(without_parameters)) };
         let handler = if operation.limits_lock_wait { handler.layer(from_fn(limit_lock_wait)) } else { handler };
         let handler = handler.layer(from_fn_with_state((self.app.clone(), operation.policy), admit));
         self.router = self.router.route(operation.path, handler);
+        self.operations.push(operation);
         self
     }
 
@@ -89,16 +95,25 @@ impl Routes {
 type Describe = fn(Operation) -> Operation;
 
 pub(super) fn router(app: Arc<App>) -> Router {
-    let routes = Routes { app: app.clone(), router: Router::new(), description: Description::default() };
-    let Routes { router, description, .. } = working(hosting(deploying(changing(reading(routes)))));
-    // Anyone can request the OpenAPI document without a token, so serialise it once here to keep those requests cheap.
-    let document = ([(CONTENT_TYPE, "application/json")], Bytes::from(description.document().to_string()));
-    router
-        .route("/openapi.json", get(move || std::future::ready(document.clone())))
+    let routes = Routes { app: app.clone(), router: Router::new(), operations: Vec::new() };
+    let routes = deploying(changing(reading(routes)));
+    let routes = if app.host.is_some() { documented(working(hosting(routes))) } else { routes };
+    routes
+        .router
         .fallback(elsewhere)
         .method_not_allowed_fallback(wrong_method)
         .layer(from_fn_with_state(app.clone(), guard))
         .with_state(app)
+}
+
+/// Adds the OpenAPI document. Anyone can request it without a token, so it is serialised once to keep that cheap.
+fn documented(routes: Routes) -> Routes {
+    let mut description = Description::default();
+    for operation in &routes.operations {
+        description.add(operation);
+    }
+    let document = ([(CONTENT_TYPE, "application/json")], Bytes::from(description.document().to_string()));
+    Routes { router: routes.router.route("/openapi.json", get(move || std::future::ready(document.clone()))), ..routes }
 }
 
 fn reading(routes: Routes) -> Routes {
@@ -130,6 +145,7 @@ fn reading(routes: Routes) -> Routes {
             plugins::plugins,
         )
         .get("/v1/daemons", "List running daemons", |it| it, daemons::daemons)
+        .get("/v1/daemons/reload", "Get the outcome of each daemon's latest reload", |it| it, reloads::outcome)
         .get("/v1/workers", "List external workers", |it| it, workers::workers)
         .get(
             "/v1/session",
@@ -173,17 +189,20 @@ fn reading(routes: Routes) -> Routes {
                 it.details(details::LIST)
                     .scoped()
                     .filter()
-                    .query(
-                        "sort",
-                        "`created` or `ended` (latest first), or `scheduled` (earliest first). Defaults to `ended` if \
-                         `status` lists only final states, and to `created` otherwise.",
-                    )
+                    .query("sort", SORT)
                     .query("cursor", "The `next` value of the previous page.")
                     .query("limit", "The maximum number of jobs, from 1 to 200. Defaults to 50.")
+                    .query("include", INCLUDE)
             },
             jobs::list,
         )
-        .get("/v1/jobs/count", "Count jobs, up to 10,000", |it| it.scoped().filter(), jobs::count)
+        .get("/v1/jobs/count", "Count jobs, up to 10,000", |it| it.scoped().filter().query("sort", SORT), jobs::count)
+        .post(
+            "/v1/jobs/wait",
+            "Wait until one of several jobs has finished",
+            |it| it.scoped().for_role(Role::Read).lane(|_| Lane::LongPoll).max_body(|_| watch::MAX_BODY).repeatable(),
+            watch::wait,
+        )
         .get(
             "/v1/jobs/{id}",
             "Get a job with its attempts, steps, changes, parents and children",
@@ -201,11 +220,12 @@ fn reading(routes: Routes) -> Routes {
                 it.details(details::LOGS)
                     .scoped()
                     .lane(logs::lane)
-                    .query("after", "The `next` value of the previous response.")
+                    .query("after", "The `next` value of the previous response, or a number of lines to skip.")
             },
             logs::logs,
         )
         .get("/v1/jobs/{id}/steps", "Get the values that a job's steps have stored", |it| it.scoped(), steps::values)
+        .get("/v1/jobs/{id}/replay", "Get a job's steps in full, to run a copy of it", |it| it.scoped(), steps::replay)
         .get("/v1/jobs/{id}/why", "Explain why a job isn't running", |it| it.details(details::WHY).scoped(), jobs::why)
         .get(
             "/v1/events",
@@ -232,6 +252,7 @@ fn changing(routes: Routes) -> Routes {
                     .max_body(JobFields::max_len)
                     .for_role(Role::Enqueue)
                     .query("force", FORCE)
+                    .query("notes", "Set to `true` to get `notes` in the response, if the token has the role `read`.")
                     .query("lock_timeout", LOCK_TIMEOUT)
                     .header("Idempotency-Key", REQUEST_KEY)
                     .header("traceparent", TRACE)
@@ -270,19 +291,19 @@ fn changing(routes: Routes) -> Routes {
         .post("/v1/jobs/{id}/cancel", "Cancel an unfinished job", |it| it.scoped().lock_timeout(), changes::cancel)
         .post(
             "/v1/jobs/retry",
-            "Retry the jobs that match a filter (dead jobs by default)",
+            "Retry jobs by id or by filter (dead jobs by default)",
             |it| it.details(details::CHANGE_MANY).scoped(),
             changes::retry_many,
         )
         .post(
             "/v1/jobs/cancel",
-            "Cancel the jobs that match a filter (unfinished jobs by default)",
+            "Cancel jobs by id or by filter (unfinished jobs by default)",
             |it| it.details(details::CHANGE_MANY).scoped(),
             changes::cancel_many,
         )
         .post(
             "/v1/jobs/delete",
-            "Delete the jobs that match a filter (finished jobs by default)",
+            "Delete jobs by id or by filter (finished jobs by default)",
             |it| it.details(details::CHANGE_MANY).scoped(),
             changes::delete_many,
         )
@@ -299,6 +320,7 @@ fn changing(routes: Routes) -> Routes {
             |it| it,
             daemons::pause,
         )
+        .post("/v1/daemons/reload", "Ask every daemon to reload its settings and handlers", |it| it, reloads::request)
         .post("/v1/daemons/{worker}/resume", "Resume a paused daemon", |it| it, daemons::resume)
         .post("/v1/schedules/{name}/run", "Enqueue a schedule's job now", |it| it.scoped(), schedules::run)
         .post("/v1/schedules/{name}/pause", "Pause a schedule", |it| it.scoped(), schedules::pause)

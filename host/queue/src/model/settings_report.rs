@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 pub struct SettingsReport {
     /// The number of the latest [requested reload](crate::Fleet::request_reload) that the daemon has finished, or 0.
     pub finished_reloads: u64,
+    /// The absolute path of the settings file that the daemon reads, if it has one.
+    pub file: Option<String>,
     /// What that reload changed, such as `[worker]`.
     pub changes: Vec<String>,
     /// Why saved settings aren't in effect. Empty if they all are.

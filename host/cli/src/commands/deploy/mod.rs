@@ -7,13 +7,15 @@ mod project;
 
 use std::path::PathBuf;
 
+use anyhow::Context as _;
+
 use self::build::Build;
 use self::plan::Step;
 use self::project::{Project, Secrets};
+use crate::client::Client;
 use crate::context::Context;
 use crate::exit::Code;
 use crate::print::output::{self, Format, print_stderr};
-use crate::remote::Remote;
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -58,7 +60,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let remote = Remote::new(context)?;
+    let remote = Client::remote(context.remote()?.context("no URL")?);
     left_out::warn_about_overrides();
     let secrets = if args.keep_secrets { Secrets::Keep } else { Secrets::Read };
     let build = if args.no_build { Build::No } else { Build::Yes };

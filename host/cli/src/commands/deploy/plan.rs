@@ -17,10 +17,10 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::project::{Handler, Project};
+use crate::client::{Call, Client};
 use crate::commands::deployment::{self, Version};
 use crate::exit::{self, Code};
 use crate::print::output::print_stderr;
-use crate::remote::{Call, Remote};
 
 /// What happens to one job type or schedule.
 #[derive(Serialize)]
@@ -75,7 +75,7 @@ struct Newest {
 /// The digest of each deployed type's newest version.
 pub(super) type Digests = BTreeMap<String, String>;
 
-pub(super) async fn deployed_digests(remote: &Remote) -> anyhow::Result<Digests> {
+pub(super) async fn deployed_digests(remote: &Client) -> anyhow::Result<Digests> {
     let deployed = deployment::newest_versions(remote).await?;
     Ok(deployed.into_iter().map(|Version { r#type, digest, .. }| (r#type, digest)).collect())
 }
@@ -85,7 +85,7 @@ pub(super) async fn deployed_digests(remote: &Remote) -> anyhow::Result<Digests>
 pub(super) async fn complete_requests(
     project: &mut Project,
     deployed: &Digests,
-    remote: &Remote,
+    remote: &Client,
 ) -> anyhow::Result<()> {
     for (name, Handler { fields, code, code_digest }) in &mut project.types {
         let mut has_same_code = false;
@@ -110,7 +110,7 @@ pub(super) async fn complete_requests(
 pub(super) async fn make<'a>(
     project: &'a Project,
     mut digests: Digests,
-    remote: &Remote,
+    remote: &Client,
 ) -> anyhow::Result<Vec<Step<'a>>> {
     let mut steps = Vec::new();
     for (name, Handler { fields, .. }) in &project.types {
@@ -155,7 +155,7 @@ fn deploy_call(path: &str, fields: &DeploymentFields, replaces: Option<&str>) ->
     })
 }
 
-async fn check_schedule(spec: &ScheduleSpec, project: &Project, remote: &Remote) -> anyhow::Result<()> {
+async fn check_schedule(spec: &ScheduleSpec, project: &Project, remote: &Client) -> anyhow::Result<()> {
     let call = Call::new(Method::PUT, format!("/v1/schedules/{}?dry_run=true", spec.name));
     match remote.send::<IgnoredAny>(call.json(&ScheduleFields::of(spec)?)?).await {
         Ok(_) => Ok(()),
@@ -166,7 +166,7 @@ async fn check_schedule(spec: &ScheduleSpec, project: &Project, remote: &Remote)
 }
 
 /// Returns the daemon's schedules, or `None` if the token may not read them.
-async fn stored_schedules(remote: &Remote) -> anyhow::Result<Option<Vec<Value>>> {
+async fn stored_schedules(remote: &Client) -> anyhow::Result<Option<Vec<Value>>> {
     #[derive(Deserialize)]
     struct Listed {
         schedules: Vec<Value>,
@@ -230,7 +230,7 @@ impl Step<'_> {
     }
 
     /// Makes the planned change, and says so on stderr.
-    pub(super) async fn apply(&mut self, remote: &Remote) -> anyhow::Result<()> {
+    pub(super) async fn apply(&mut self, remote: &Client) -> anyhow::Result<()> {
         if self.action == Action::Keep {
             return Ok(());
         }

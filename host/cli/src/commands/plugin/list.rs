@@ -1,18 +1,14 @@
 //! `jobq plugin list`: shows which plugin serves each job type.
 
-use jobq_config::Settings;
-use jobq_daemon::api::fleet::daemons;
-use jobq_daemon::api::fleet::known_types::known_types;
-use jobq_daemon::api::fleet::plugins::{PluginFacts, PluginObject, ShownState};
+use jobq_daemon::api::fleet::plugins::{PluginObject, Plugins, ShownState, caveat};
 use jobq_daemon::api::format::when;
 use jobq_queue::{PluginState, Timestamp, TypeStates};
-use jobq_sandbox::plugins::PluginTypes;
 
-use crate::context::Context;
-use crate::exit;
-use crate::exit::Code;
-use crate::print::output::{Column, cell};
-use crate::print::{output, render};
+use crate::client::Call;
+use crate::context::{Access, Context};
+use crate::exit::{self, Code};
+use crate::print::output::{self, Column, cell};
+use crate::print::render;
 
 /// The text that follows the options in `--help`.
 pub(super) const HELP: &str = "\
@@ -24,35 +20,34 @@ Examples:
   jobq plugin list -o ndjson | jq 'select(.state == \"broken\")'";
 
 pub(super) fn run(context: &Context) -> anyhow::Result<Code> {
-    let settings = context.queue_settings()?;
-    let (facts, now) = inspect(&settings, context)?;
-    let mut rows = PluginObject::all(&facts);
-    if rows.is_empty() {
-        output::print_stderr(format!(
-            "{}; with these settings, a daemon would serve:",
-            daemons::describe(&facts.daemons)
-        ));
-        let types = PluginTypes::read(&settings.plugins);
-        let known = known_types(&settings).into_iter();
-        rows = known.map(|name| PluginObject::without_daemon(name, &types, &facts.states, &settings)).collect();
-    }
-    output::many(context.format(), &rows, || render_text(&rows, &facts.states, now))?;
-    for note in daemons::mixed_versions(&facts.daemons, now) {
-        output::print_stderr(format!("note: {note}"));
+    let listed = context.call(Access::Read, async |client| {
+        let Plugins { plugins, caveat, warnings } = client.send(Call::get("/v1/plugins")).await?;
+        let rows: Vec<PluginObject> = plugins.into_iter().map(|plugin| plugin.object).collect();
+        print(&rows, caveat, client.now(), context)?;
+        for warning in warnings {
+            output::print_stderr(format!("note: {warning}"));
+        }
+        Ok(())
+    });
+    match listed {
+        // A new project has handlers before it has a queue.
+        Err(error) if context.url().is_none() && exit::code_of(&error) == Code::NotFound => {
+            let rows = PluginObject::without_daemon(&TypeStates::default(), &context.queue_settings_quietly()?);
+            print(&rows, Some(caveat(&[])), Timestamp::now(), context)?;
+        }
+        listed => listed?,
     }
     Ok(Code::Ok)
 }
 
-/// Reads the plugins and the database's time. If there is no database yet, there are no plugins.
-fn inspect(settings: &Settings, context: &Context) -> anyhow::Result<(PluginFacts, Timestamp)> {
-    match context.open_to_read(settings) {
-        Ok(store) => context.block_on(async { Ok((PluginFacts::read(&*store).await?, store.now())) }),
-        Err(error) if exit::code_of(&error) == Code::NotFound => Ok((PluginFacts::default(), Timestamp::now())),
-        Err(error) => Err(error),
+fn print(rows: &[PluginObject], caveat: Option<String>, now: Timestamp, context: &Context) -> anyhow::Result<()> {
+    if let Some(caveat) = caveat {
+        output::print_stderr(caveat);
     }
+    output::many(context.format(), rows, || render_text(rows, now))
 }
 
-fn render_text(rows: &[PluginObject], states: &TypeStates, now: Timestamp) -> String {
+fn render_text(rows: &[PluginObject], now: Timestamp) -> String {
     let columns = [
         Column::Cut("TYPE"),
         Column::Cut("FILE"),
@@ -68,7 +63,7 @@ fn render_text(rows: &[PluginObject], states: &TypeStates, now: Timestamp) -> St
         [
             row.r#type.clone(),
             row.file.clone(),
-            state(row, states, now),
+            state(row, now),
             dash(row.since.map(|at| when::relative(at.0, now))),
             dash(row.attempts.map(|attempts| attempts.to_string())),
             dash(row.digest.as_ref().map(short)),
@@ -87,13 +82,13 @@ fn render_text(rows: &[PluginObject], states: &TypeStates, now: Timestamp) -> St
     text
 }
 
-fn state(row: &PluginObject, states: &TypeStates, now: Timestamp) -> String {
+fn state(row: &PluginObject, now: Timestamp) -> String {
     let mut state = row.state.as_str().to_owned();
     if row.digest.is_some() && row.state != ShownState::Known(PluginState::Serving) {
         state += " (old version serving)";
     }
-    match states.pause_of(&row.r#type) {
-        Some(pause) => format!("{state}, paused {}", when::relative(pause.since, now)),
+    match row.paused_at {
+        Some(since) => format!("{state}, paused {}", when::relative(since.0, now)),
         None => state,
     }
 }

@@ -4,19 +4,17 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::SystemTime;
 
-use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
-use jobq_queue::policy::rerun;
-use jobq_queue::{Filter, Id, Inspector, Job, Payload, Status, StepRecord, StoreError, StoredStep};
-use jobq_sandbox::{MemoryStep, MemorySteps, StepState};
-use jobq_worker::step_outcome;
+use jobq_daemon::api::jobs::job::{Job, JobDetails};
+use jobq_daemon::api::jobs::list::{Jobs, MAX_PAGE_SIZE};
+use jobq_daemon::api::jobs::replay::Replay;
+use jobq_queue::{Id, Payload};
+use jobq_sandbox::{MemoryStep, MemorySteps};
 use parking_lot::Mutex;
 
 use super::crash::Crash;
 use super::outcomes::Outcomes;
-use crate::context::Context;
-
-/// The page size for reading a job's follow-up jobs from the queue.
-const PAGE: usize = 1_000;
+use crate::client::{Call, Client, job_path};
+use crate::context::{Access, Context};
 
 /// A job that exists only in this process.
 pub(super) struct LocalJob {
@@ -54,23 +52,22 @@ impl LocalJob {
     }
 }
 
-/// A job and its steps, as read from the queue.
+/// A job, and its steps as a manual retry would leave them, so that a fix for a failed step can be tried out.
 pub(super) struct StoredJob {
     pub(super) job: Job,
-    pub(super) steps: Vec<StoredStep>,
+    pub(super) steps: Vec<MemoryStep>,
     children: BTreeSet<Id>,
 }
 
 impl StoredJob {
     /// Reads the job with this id or unique prefix.
     pub(super) fn read(id: &Id, context: &Context) -> anyhow::Result<Self> {
-        let store = context.open_to_read(&context.queue_settings_quietly()?)?;
-        context.block_on(async {
-            let id = job_id(&*store, id).await?;
-            let names = store.steps(&id).await?.into_iter().map(|step| step.name).collect();
-            let steps = store.step_values(&id, names).await?;
-            let job = store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
-            Ok(Self { job, steps, children: children(&*store, id).await? })
+        context.call(Access::ReadQuietly, async |client| {
+            let JobDetails { job, .. } = client.send(Call::get(job_path(id.as_str()))).await?;
+            let id = &job.summary.id;
+            let Replay { steps } = client.send(Call::get(format!("{}/replay", job_path(id)))).await?;
+            let steps = steps.into_iter().map(MemoryStep::try_from).collect::<Result<_, _>>()?;
+            Ok(Self { steps, children: children(client, id).await?, job })
         })
     }
 
@@ -78,15 +75,15 @@ impl StoredJob {
     /// is `None`, a pending or failed job runs as its next attempt, and a running or finished job repeats the last
     /// attempt that was counted.
     pub(super) fn into_local(self, attempt: Option<u32>) -> LocalJob {
-        let Self { job, steps, children } = self;
-        let is_waiting = !job.status.is_terminal() && job.status != Status::Running;
+        let Self { job: Job { summary: job, payload, .. }, steps, children } = self;
+        let is_waiting = job.status.0.is_waiting();
         LocalJob {
-            id: job.id.to_string(),
-            payload: job.payload,
+            id: job.id,
+            payload,
             attempt: attempt.unwrap_or(job.attempts.saturating_add(is_waiting.into()).max(1)),
-            enqueued_at: job.created_at.into(),
-            scheduled_at: job.scheduled_at.into(),
-            steps: MemorySteps::new(memory_steps(steps)),
+            enqueued_at: job.created_at.0.into(),
+            scheduled_at: job.scheduled_at.0.into(),
+            steps: MemorySteps::new(steps),
             children: Mutex::new(children),
             steps_file: None,
             crash: None,
@@ -95,41 +92,16 @@ impl StoredJob {
     }
 }
 
-/// Copies a job's steps as a manual retry would leave them, so that a fix for a failed step can be tried out.
-fn memory_steps(stored: Vec<StoredStep>) -> Vec<MemoryStep> {
-    let records: Vec<StepRecord> = stored.iter().map(|step| step.record.clone()).collect();
-    let reopened = rerun::reopened(&records);
-    let mut steps = Vec::new();
-    for (record, stored) in records.iter().zip(stored) {
-        let mut step = MemoryStep {
-            name: record.name.clone(),
-            parent: record.parent.clone(),
-            is_wait: record.is_wait(),
-            begun: record.begun,
-            failures: record.failures,
-            turn: record.turn,
-            ..MemoryStep::default()
-        };
-        match step_outcome(stored) {
-            Some(StepState::Finished(value)) => step.value = Some(value),
-            Some(StepState::Failed(_)) if reopened.contains(record.name.as_str()) => step.reopen(),
-            Some(StepState::Failed(failure)) => step.failure = Some(failure),
-            _ => {}
-        }
-        steps.push(step);
-    }
-    steps
-}
-
 /// Returns the ids of all follow-ups of a job.
-async fn children(store: &dyn Inspector, id: Id) -> Result<BTreeSet<Id>, StoreError> {
-    let mut filter = Filter { enqueued_by: Some(id), limit: PAGE, ..Filter::default() };
+async fn children(client: &Client, id: &str) -> anyhow::Result<BTreeSet<Id>> {
     let mut ids = BTreeSet::new();
+    let mut cursor = None;
     loop {
-        let page = store.summaries(filter.clone()).await?;
-        ids.extend(page.jobs.into_iter().map(|job| job.id.clone()));
-        filter.after = page.next;
-        if filter.after.is_none() {
+        let call = Call::get("/v1/jobs").query("enqueued_by", id).query("limit", MAX_PAGE_SIZE);
+        let page: Jobs = client.send(call.optional_query("cursor", cursor)).await?;
+        ids.extend(page.jobs.iter().map(|job| Id::stored(&job.summary.id)));
+        cursor = page.next;
+        if cursor.is_none() {
             return Ok(ids);
         }
     }

@@ -160,8 +160,10 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         print_stderr(format!("warning: {warning}"));
     }
 
-    let stored = if let Work::Stored(stored) = &work { Some(&stored.job) } else { None };
-    let timeout = args.timeout.unwrap_or_else(|| file.type_options.timeout(stored.and_then(|job| job.timeout)));
+    let stored = if let Work::Stored(stored) = &work { Some(&stored.job.summary) } else { None };
+    let timeout = args
+        .timeout
+        .unwrap_or_else(|| file.type_options.timeout(stored.and_then(|job| job.timeout_ms).map(Duration::from_millis)));
     let is_restricted = stored.is_some() && !args.live;
     let setup = Setup {
         sandbox: &sandbox,
@@ -210,7 +212,8 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 fn find_work(args: &Args, context: &Context) -> anyhow::Result<(PluginFile, Work)> {
     if let Some(id) = &args.job {
         let stored = StoredJob::read(id, context)?;
-        let file = PluginFile::of_type(&stored.job.job_type, args.file.clone(), context)?.with_secrets(context)?;
+        let file =
+            PluginFile::of_type(&stored.job.summary.r#type, args.file.clone(), context)?.with_secrets(context)?;
         if file.type_options.command.stdout.is_some() && !args.live {
             let failure =
                 Failure::usage(format!("`{}` writes a `stdout` file, so it can't run read-only", file.job_type));
@@ -238,11 +241,12 @@ fn without_effects(grants: &Grants) -> Grants {
 
 /// Prints which job is being rerun, and notes on how the rerun differs from an attempt in the daemon.
 fn introduce(StoredJob { job, steps, .. }: &StoredJob, are_grants_withheld: bool) {
+    let job = &job.summary;
     let finished = steps.iter().filter(|step| step.value.is_some()).count();
     let id = cell(job.id.as_str(), 255);
     let status = job.status.as_str();
     print_stderr(format!("rerunning a copy of job {id} ({status}); steps with a stored result: {finished}"));
-    if job.status == Status::Completed && steps.is_empty() {
+    if job.status.0 == Status::Completed && steps.is_empty() {
         print_stderr("note: any steps will run again, because the job has kept none");
     }
     if are_grants_withheld {

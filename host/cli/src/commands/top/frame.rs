@@ -1,66 +1,44 @@
 //! Renders one frame of `jobq top`.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use comfy_table::Cell;
-use jobq_config::Settings;
-use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::format::when;
-use jobq_daemon::api::status::count;
-use jobq_hosting::with_deployments;
-use jobq_queue::{
-    Activities, Activity, Daemon, Filter, JobSummary, Overview, Status, Store, StoreError, Timestamp, TypeOverview,
-    TypeStates, summary,
-};
-use jobq_worker::JobTypes;
+use jobq_daemon::api::jobs::job::Progress;
+use jobq_daemon::api::jobs::list::{Jobs, ListedJob, MAX_PAGE_SIZE};
+use jobq_daemon::api::status::{QueueStatus, TypeCounts};
+use jobq_queue::{Counts, Status, Timestamp, summary};
 
+use crate::client::{Call, Client};
 use crate::commands::list;
-use crate::commands::status::{counted, paused};
-use crate::print::output::{Column, cell};
-use crate::print::{output, render};
+use crate::commands::status::{self, counted};
+use crate::print::output::{self, Column, cell};
+use crate::print::render;
 
-/// Everything that one frame shows, as read from the queue.
+/// Everything that one frame shows.
 pub(super) struct Facts {
     now: Timestamp,
-    overview: Overview,
-    daemons: Vec<Daemon>,
-    states: TypeStates,
-    /// What happened in the last minute, by type.
-    recent: BTreeMap<String, Activity>,
-    /// Up to `MAX_RUNNING` running jobs, in the order in which they started.
-    running: Vec<JobSummary>,
-    job_types: JobTypes,
+    queue: QueueStatus,
+    /// A page of running jobs, in the order in which they started.
+    running: Vec<ListedJob>,
 }
 
-/// The window over which rates are computed.
-const MINUTE: Duration = Duration::from_secs(60);
-
-const MAX_RUNNING: usize = 200;
-
 impl Facts {
-    pub(super) async fn read(store: &dyn Store, settings: &Settings) -> Result<Self, StoreError> {
-        let filter = Filter { states: vec![Status::Running], limit: MAX_RUNNING, ..Filter::default() };
-        let mut running = store.summaries(filter).await?.jobs;
-        running.retain(|job| job.status == Status::Running);
-        running.sort_by_key(|job| job.started_at);
-        let activities = store.activity(2 * MINUTE).await?;
-        Ok(Self {
-            now: activities.now,
-            overview: store.overview().await?,
-            daemons: daemons::running(store).await?,
-            states: store.types().await?,
-            recent: last_minute(activities),
-            job_types: with_deployments(store, running.iter().map(|job| &*job.job_type).collect(), settings).await?,
-            running,
-        })
+    pub(super) async fn read(client: &Client) -> anyhow::Result<Self> {
+        let queue = status::read(client).await?;
+        let call =
+            Call::get("/v1/jobs").query("status", "running").query("limit", MAX_PAGE_SIZE).query("include", "outlook");
+        let Jobs { jobs: mut running, .. } = client.send(call).await?;
+        running.retain(|job| job.summary.status.0 == Status::Running);
+        running.sort_by_key(|job| job.summary.started_at);
+        Ok(Self { now: client.now(), queue, running })
     }
 
-    /// Renders the frame in at most `height` lines.
-    pub(super) fn lines(&self, settings: &Settings, height: u16) -> Vec<String> {
+    /// Renders the frame in at most `height` lines. `name` is that of the queue.
+    pub(super) fn lines(&self, name: &str, height: u16) -> Vec<String> {
         let height = usize::from(height.max(1));
-        let mut lines = self.head(settings);
-        lines.extend(paused(&self.states, self.now).into_iter().map(render::note));
+        let mut lines = self.head(name);
+        lines.extend(self.queue.status.paused.iter().map(|pause| render::note(pause.describe(self.now))));
         lines.push(String::new());
 
         // Two tables share the remaining lines. The table of types gets the lines that the table of running jobs
@@ -77,56 +55,46 @@ impl Facts {
         lines
     }
 
-    fn head(&self, settings: &Settings) -> Vec<String> {
+    fn head(&self, name: &str) -> Vec<String> {
         let mut busy = 0;
         let mut slots = 0;
-        for daemon in &self.daemons {
+        for daemon in &self.queue.status.daemons {
             busy += daemon.busy;
             slots += daemon.slots;
         }
-        let daemons = match self.daemons.len() {
+        let daemons = match self.queue.status.daemons.len() {
             0 => "no daemon is running".to_owned(),
             1 => format!("1 daemon, {busy} of {slots} slots busy"),
             count => format!("{count} daemons, {busy} of {slots} slots busy"),
         };
 
-        let mut sum = Activity::default();
-        for activity in self.recent.values() {
-            sum.merge(activity);
-        }
-        let p95 = |histogram: &jobq_queue::Histogram| histogram.percentile(95).map_or("-".to_owned(), short);
+        let minute = &self.queue.last_minute;
         vec![
-            format!("{}  {daemons}  (q quits)", settings.queue.database),
-            summary(&self.overview.counts),
+            format!("{name}  {daemons}  (q quits)"),
+            summary(&Counts::from(&self.queue.status.counts)),
             format!(
                 "last minute: {} enqueued, {} completed, {} failed; wait p95 {}, run p95 {}",
-                sum.enqueued,
-                sum.completed(),
-                sum.failed(),
-                p95(&sum.waits),
-                p95(&sum.runs),
+                minute.enqueued,
+                minute.completed,
+                minute.failed,
+                percentile(minute.wait_p95_ms),
+                percentile(minute.run_p95_ms),
             ),
         ]
     }
 
     /// Formats the types that have waiting, running or dead jobs, or recent activity, with the busiest first.
     fn types(&self, limit: usize) -> String {
-        let mut types = self.overview.types.clone();
-        for job_type in self.recent.keys() {
-            if !self.overview.types.iter().any(|found| found.job_type == *job_type) {
-                types.push(TypeOverview { job_type: job_type.clone(), ..TypeOverview::default() });
+        let mut types = self.queue.status.types.clone();
+        for name in self.queue.last_minute_by_type.keys() {
+            if !self.queue.status.types.iter().any(|found| found.r#type == *name) {
+                types.push(TypeCounts { r#type: name.clone(), ..TypeCounts::default() });
             }
         }
-        let ended = |found: &TypeOverview| {
-            self.recent.get(&found.job_type).map_or(0, |activity| activity.completed() + activity.failed())
-        };
-        types.sort_by_key(|found| {
-            std::cmp::Reverse((
-                count(&found.counts, Status::Running),
-                ended(found),
-                count(&found.counts, Status::Pending),
-            ))
-        });
+        let minute =
+            |found: &TypeCounts| self.queue.last_minute_by_type.get(&found.r#type).copied().unwrap_or_default();
+        let ended = |found: &TypeCounts| minute(found).completed + minute(found).failed;
+        types.sort_by_key(|found| std::cmp::Reverse((found.running, ended(found), found.pending)));
 
         let columns = [
             Column::Cut("TYPE"),
@@ -139,21 +107,17 @@ impl Facts {
             Column::Optional("RUN P95"),
             Column::Whole("OLDEST DUE"),
         ];
-        let row = |found: &TypeOverview| {
-            let in_state = |status| counted(count(&found.counts, status), status);
-            let recent = self.recent.get(&found.job_type).cloned().unwrap_or_default();
-            let p95 = recent.runs.percentile(95).map_or("-".to_owned(), short);
-            let due = found.oldest_due.map_or_else(|| "-".to_owned(), |at| when::relative(at, self.now));
+        let row = |found: &TypeCounts| {
             [
-                Cell::new(cell(&found.job_type, 64)),
-                in_state(Status::Pending),
-                in_state(Status::Running),
-                in_state(Status::Failed),
-                in_state(Status::Dead),
+                Cell::new(cell(&found.r#type, 64)),
+                counted(found.pending, Status::Pending),
+                counted(found.running, Status::Running),
+                counted(found.failed, Status::Failed),
+                counted(found.dead, Status::Dead),
                 Cell::new(ended(found)),
-                counted(recent.failed(), Status::Failed),
-                Cell::new(p95),
-                Cell::new(due),
+                counted(minute(found).failed, Status::Failed),
+                Cell::new(percentile(minute(found).run_p95_ms)),
+                Cell::new(found.oldest_due.map_or_else(|| "-".to_owned(), |at| when::relative(at.0, self.now))),
             ]
         };
         output::table(columns, types.iter().take(limit).map(row))
@@ -168,13 +132,14 @@ impl Facts {
             Column::Optional("PROGRESS"),
             Column::Extra("WORKER"),
         ];
-        let row = |job: &JobSummary| {
-            let progress = job.progress.as_ref().map(|(percent, message)| format!("{percent}% {message}"));
+        let row = |listed: &ListedJob| {
+            let job = &listed.summary;
+            let progress = job.progress.as_ref().map(|Progress { percent, message }| format!("{percent}% {message}"));
             [
                 cell(job.id.as_str(), 36),
-                cell(&job.job_type, 64),
-                job.started_at.map_or("-".to_owned(), |at| short(self.now.since(at))),
-                list::attempts(job, &self.job_types),
+                cell(&job.r#type, 64),
+                job.started_at.map_or("-".to_owned(), |at| short(self.now.since(at.0))),
+                list::attempts(job, listed.outlook.as_ref().map_or(0, |outlook| outlook.attempt_limit)),
                 cell(progress.unwrap_or_default().trim_end(), 60),
                 cell(job.worker.as_deref().unwrap_or_default(), 60),
             ]
@@ -183,16 +148,8 @@ impl Facts {
     }
 }
 
-/// Sums each type's activity over the last minute. The store counts activity in periods of 15 seconds, and the current
-/// period is left out because it is still incomplete.
-fn last_minute(activities: Activities) -> BTreeMap<String, Activity> {
-    let to = activities.now.floor(Activities::PERIOD);
-    let from = to.before(MINUTE);
-    let mut types = BTreeMap::<String, Activity>::new();
-    for period in activities.periods.into_iter().filter(|period| (from..to).contains(&period.start)) {
-        types.entry(period.job_type).or_default().merge(&period.activity);
-    }
-    types
+fn percentile(millis: Option<u64>) -> String {
+    millis.map_or("-".to_owned(), |millis| short(Duration::from_millis(millis)))
 }
 
 /// Formats a duration as whole milliseconds or whole seconds, such as `12ms` or `3m20s`.
@@ -203,6 +160,9 @@ fn short(time: Duration) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
+    use jobq_daemon::server::InProcess;
     use jobq_memory::MemoryStore;
     use jobq_queue::prelude::*;
     use jobq_queue::{JobType, NewJob, Payload, WriteContext};
@@ -218,12 +178,13 @@ mod tests {
         };
         store.enqueue(WriteContext::local(), (0..50).map(job).collect()).await.unwrap();
         let settings = jobq_config::check("", "jobq.toml", std::path::Path::new(""), &Default::default()).unwrap();
-        let facts = Facts::read(&store, &settings).await.unwrap();
+        let api = InProcess::new(Arc::new(store), settings).await.unwrap();
+        let facts = Facts::read(&Client::in_process(api, "jobq.db".to_owned())).await.unwrap();
         for height in [1, 3, 10, 24, 200] {
-            let lines = facts.lines(&settings, height);
+            let lines = facts.lines("jobq.db", height);
             assert!(lines.len() <= usize::from(height), "{} lines for {height}", lines.len());
         }
-        let lines = facts.lines(&settings, 24);
+        let lines = facts.lines("jobq.db", 24);
         assert!(
             lines[0].contains("no daemon is running") && lines.iter().any(|line| line.starts_with("type-")),
             "{lines:#?}"

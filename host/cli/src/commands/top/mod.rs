@@ -15,7 +15,7 @@ use self::frame::Facts;
 use self::screen::Screen;
 use super::status;
 use crate::args::parse;
-use crate::context::Context;
+use crate::context::{Access, Context};
 use crate::exit::Code;
 use crate::print::output::Format;
 use crate::print::terminal;
@@ -24,8 +24,8 @@ use crate::print::terminal;
 pub(crate) const HELP: &str = "\
 Shows job counts, throughput and running jobs. Press `q` to quit.
 
-The command reads the database directly, so it also works without a daemon. If
-stdout isn't a terminal, it prints the same output as `jobq status` and exits.
+If stdout isn't a terminal, it prints the same output as `jobq status` and
+exits.
 
 Examples:
   jobq top
@@ -46,9 +46,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     if context.format() != Format::Table || !terminal::moves_cursor(&io::stdout()) {
         return status::run(context);
     }
-    let settings = context.queue_settings()?;
-    let store = context.open_to_read(&settings)?;
-    context.block_on(async {
+    context.call(Access::Read, async |client| {
         let listen = |kind| signal(kind).context("cannot listen for signals");
         let mut resized = listen(SignalKind::window_change())?;
         let mut interrupted = listen(SignalKind::interrupt())?;
@@ -57,13 +55,17 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
 
         // The first read comes before the switch to the alternate screen, so that an error stays visible.
-        let mut facts = Facts::read(&*store, &settings).await?;
+        let mut facts = Facts::read(client).await?;
         let screen = Screen::enter();
         let mut keys = keys();
         loop {
-            screen.draw(&facts.lines(&settings, terminal::height().unwrap_or(24)));
+            screen.draw(&facts.lines(client.name(), terminal::height().unwrap_or(24)));
+            let next = async {
+                ticks.tick().await;
+                Facts::read(client).await
+            };
             tokio::select! {
-                _ = ticks.tick() => facts = Facts::read(&*store, &settings).await?,
+                read = next => facts = read?,
                 _ = resized.recv() => {}
                 Some(key) = keys.recv() => {
                     if matches!(key, b'q' | b'Q' | ESCAPE) {

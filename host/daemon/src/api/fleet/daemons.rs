@@ -6,7 +6,7 @@ use std::time::Duration;
 use jobq_queue::{Daemon, PluginReport, PluginState, Store, StoreError, TenantName, Timestamp, TypePattern};
 use jobq_worker::ResolvedType;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::settings::SettingsProblemObject;
 use crate::api::format::cell::cell;
@@ -19,25 +19,25 @@ const LISTED_TYPES: usize = 8;
 const LISTED_DAEMONS: usize = 3;
 
 /// A running daemon.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Daemon")]
 pub struct DaemonObject {
     /// The daemon's name, as it appears in the `worker` column of the jobs that it runs.
-    worker: String,
+    pub worker: String,
     /// Its process id.
-    pid: u32,
+    pub pid: u32,
     /// When it started.
-    started_at: Instant,
+    pub started_at: Instant,
     /// When it last reported its status.
-    seen_at: Instant,
+    pub seen_at: Instant,
     /// The number of attempts that it can run concurrently.
-    slots: u32,
+    pub slots: u32,
     /// The number of attempts that it was running at `seen_at`.
-    busy: u32,
+    pub busy: u32,
     /// When it was paused and stopped claiming jobs; `null` if it isn't paused.
-    paused_at: Option<Instant>,
+    pub paused_at: Option<Instant>,
     /// Why its saved settings aren't in effect. Empty if they all are.
-    settings_problems: Vec<SettingsProblemObject>,
+    pub settings_problems: Vec<SettingsProblemObject>,
 }
 
 impl From<&Daemon> for DaemonObject {
@@ -240,6 +240,13 @@ impl Service {
             Self::NoDaemon => Some("no daemon is running on this queue: start one with `jobq run`".to_owned()),
         }
     }
+}
+
+/// The running daemons.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Daemons {
+    /// One entry per daemon.
+    pub daemons: Vec<DaemonObject>,
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use jobq_hosting::with_deployments;
 use jobq_queue::{Activity, Outcome, Store, StoreError};
 use jobq_worker::JobTypeOptions;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::api::format::instant::millis;
 
@@ -15,14 +15,14 @@ use crate::api::format::instant::millis;
 const PERIOD: Duration = Duration::from_secs(24 * 3600);
 
 /// The job types that have ended an attempt in the last 24 hours.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct LimitReport {
     /// One entry per job type, sorted by name. Statistics are kept for at most 200 types.
     pub types: Vec<TypeLimitUse>,
 }
 
 /// How close a job type's attempts of the last 24 hours came to its limits.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct TypeLimitUse {
     /// The name of the job type.
     pub r#type: String,
@@ -37,7 +37,7 @@ pub struct TypeLimitUse {
 }
 
 /// How close attempts came to one limit.
-#[derive(Clone, Copy, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct LimitUse {
     /// The most that one attempt used.
     pub peak: u64,
@@ -49,7 +49,7 @@ pub struct LimitUse {
 
 impl LimitReport {
     /// Reads the statistics of the types for which `is_selected` returns true. Fails if the store does.
-    pub async fn read(
+    pub(crate) async fn read(
         store: &dyn Store,
         settings: &Settings,
         is_selected: impl Fn(&str) -> bool,

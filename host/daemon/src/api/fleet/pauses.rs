@@ -3,7 +3,7 @@
 use jobq_config::{Settings, suggest};
 use jobq_queue::{JobType, Pause, PauseScope, Store, Timestamp, TypeSet, TypeStates};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::known_types::known_types;
 use crate::api::format::cell::cell;
@@ -15,17 +15,17 @@ use crate::api::{Code, Failure, RequestError};
 const MAX_REASON: usize = 500;
 
 /// A pause of one job type or of all types.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Pause")]
 pub struct PauseObject {
     /// The paused job type; `null` if all types are paused.
-    r#type: Option<String>,
+    pub r#type: Option<String>,
     /// When the pause began.
-    paused_at: Instant,
+    pub paused_at: Instant,
     /// When the pause ends automatically; `null` if it has to be ended manually.
-    resume_at: Option<Instant>,
+    pub resume_at: Option<Instant>,
     /// The reason for the pause; `null` if none was given.
-    reason: Option<String>,
+    pub reason: Option<String>,
 }
 
 impl PauseObject {
@@ -39,11 +39,30 @@ impl PauseObject {
     }
 
     /// Describes a pause of one job type, or of all types.
-    pub fn of(scope: &PauseScope, pause: &Pause) -> Self {
+    pub(crate) fn of(scope: &PauseScope, pause: &Pause) -> Self {
         match scope {
             PauseScope::AllTypes => Self::new(None, pause),
             PauseScope::Type(job_type) => Self::new(Some(job_type.as_str()), pause),
         }
+    }
+
+    /// Describes the pause: what is paused, since when, until when and why.
+    pub fn describe(&self, now: Timestamp) -> String {
+        let since = when::relative(self.paused_at.0, now);
+        let all = PauseScope::AllTypes;
+        let mut text = match (self.r#type.as_deref().map(|name| cell(name, 64)), since.as_str()) {
+            (None, "now") => format!("{all} are paused"),
+            (Some(name), "now") => format!("`{name}` is paused"),
+            (None, since) => format!("{all} were paused {since}"),
+            (Some(name), since) => format!("`{name}` was paused {since}"),
+        };
+        if let Some(until) = self.resume_at {
+            text += &format!(", resumes {}", when::relative(until.0, now));
+        }
+        if let Some(reason) = &self.reason {
+            text += &format!(": {}", cell(reason, MAX_REASON));
+        }
+        text
     }
 
     /// Returns all pauses, starting with the pause of all types.
@@ -61,27 +80,9 @@ impl PauseObject {
     }
 }
 
-/// Describes a pause: what is paused, since when, until when and why.
-pub fn describe(what: &str, pause: &Pause, now: Timestamp) -> String {
-    let is_plural = what == PauseScope::AllTypes.to_string();
-    let mut text = match when::relative(pause.since, now).as_str() {
-        "now" if is_plural => format!("{what} are paused"),
-        "now" => format!("{what} is paused"),
-        since if is_plural => format!("{what} were paused {since}"),
-        since => format!("{what} was paused {since}"),
-    };
-    if let Some(until) = pause.until {
-        text += &format!(", resumes {}", when::relative(until, now));
-    }
-    if let Some(reason) = &pause.reason {
-        text += &format!(": {}", cell(reason, MAX_REASON));
-    }
-    text
-}
-
 /// Rejects a type that no setting, daemon or job has, because a typo would otherwise pause nothing. The error
 /// suggests only a name that is in `visible`, if that is given.
-pub async fn require_known_to_pause(
+pub(crate) async fn require_known_to_pause(
     job_type: &JobType,
     visible: Option<&TypeSet>,
     settings: &Settings,
@@ -112,4 +113,24 @@ pub fn check_reason(text: &str) -> Result<String, Failure> {
         return Err(Failure::usage(format!("expected at most {MAX_REASON} characters and no NUL")));
     }
     Ok(text.to_owned())
+}
+
+/// Options for pausing a job type.
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct PauseOptions {
+    /// The reason for the pause, shown to anyone who inspects the queue.
+    pub reason: Option<String>,
+    /// Resume automatically after this many milliseconds.
+    pub for_ms: Option<u64>,
+}
+
+/// A pause that has just ended.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Resumed {
+    /// The pause.
+    #[serde(flatten)]
+    pub pause: PauseObject,
+    /// Whether a pause of all types is still in effect.
+    pub all_paused: bool,
 }

@@ -4,14 +4,85 @@ use jobq_config::Settings;
 use jobq_queue::{Daemon, PluginReport, PluginSource, PluginState, Store, StoreError, TypeStates};
 use jobq_sandbox::plugins::PluginTypes;
 use schemars::JsonSchema;
-use serde::{Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::daemons;
+use super::known_types::known_types;
+use crate::api::format::enums::deserialize_word;
 use crate::api::format::instant::Instant;
+
+/// The plugins of all daemons.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Plugins {
+    /// One entry per job type and daemon.
+    pub plugins: Vec<Plugin>,
+    /// Says that no daemon serves anything, so that `plugins` lists what one would serve; otherwise `null`.
+    pub caveat: Option<String>,
+    /// A message for each type whose daemons have been serving different versions for a minute.
+    pub warnings: Vec<String>,
+}
+
+/// A job type's plugin in one daemon. Its grants and limits come from the settings of the daemon that responds.
+/// For a pattern, they are those of its ceiling, unless the request names a type.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Plugin {
+    /// Its state.
+    #[serde(flatten)]
+    pub object: PluginObject,
+    /// The resources that it may access.
+    pub grants: Grants,
+    /// The limits that apply to its jobs.
+    pub limits: Limits,
+    /// Its latest versions, newest first.
+    pub versions: Vec<Version>,
+}
+
+/// The resources that a plugin may access.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Grants {
+    /// The origins that it may send requests to.
+    pub http: Vec<String>,
+    /// The hosts and ports that it may open TCP connections to.
+    pub tcp: Vec<String>,
+    /// Its directories, as the handler sees them. Those that it can't write to end in `(read-only)`.
+    pub dirs: Vec<String>,
+    /// The names of its environment variables.
+    pub env: Vec<String>,
+    /// The names of its secrets.
+    pub secrets: Vec<String>,
+    /// The job types that it may enqueue.
+    pub enqueue: Vec<String>,
+    /// The types of parent jobs whose results it may read.
+    pub read_results: Vec<String>,
+}
+
+/// The resource limits of an attempt, and the maximum number of attempts.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Limits {
+    /// The timeout for each attempt.
+    pub timeout_ms: u64,
+    /// The fuel limit; `null` if it is unlimited.
+    pub fuel: Option<u64>,
+    /// The memory limit for each attempt.
+    pub memory_bytes: usize,
+    /// The maximum number of attempts per job.
+    pub max_attempts: u32,
+    /// The maximum number of concurrent attempts per daemon; `null` if the type gets the default share of the slots.
+    pub concurrency: Option<u32>,
+}
+
+/// A version of a plugin.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Version {
+    /// The SHA-256 of the plugin file.
+    pub digest: String,
+    /// When it last went into service.
+    pub since: Instant,
+}
 
 /// The state of a job type's plugin in one daemon. If no daemon is running, it is derived from the settings and the
 /// plugin directory.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "PluginState")]
 pub struct PluginObject {
     /// The job type that the plugin serves, or a pattern that stands for its idle deployed types.
@@ -34,7 +105,7 @@ pub struct PluginObject {
     /// The name of the daemon.
     pub worker: Option<String>,
     /// When the type was paused; `null` if it isn't paused.
-    paused_at: Option<Instant>,
+    pub paused_at: Option<Instant>,
 }
 
 /// The state of a [`PluginObject`].
@@ -62,8 +133,14 @@ impl Serialize for ShownState {
     }
 }
 
+impl<'de> Deserialize<'de> for ShownState {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let all = PluginState::ALL.into_iter().map(Self::Known).chain([Self::Present]);
+        deserialize_word(deserializer, all, Self::as_str)
+    }
+}
+
 /// The data from the store that [`PluginObject`]s are built from.
-#[derive(Default)]
 pub struct PluginFacts {
     /// The running daemons.
     pub daemons: Vec<Daemon>,
@@ -104,8 +181,13 @@ impl PluginObject {
         }
     }
 
-    /// Describes the plugin that a daemon with these settings would use for the type `name`.
-    pub fn without_daemon(name: String, types: &PluginTypes, states: &TypeStates, settings: &Settings) -> Self {
+    /// Describes the plugins that a daemon with these settings would use.
+    pub fn without_daemon(states: &TypeStates, settings: &Settings) -> Vec<Self> {
+        let types = PluginTypes::read(&settings.plugins);
+        known_types(settings).into_iter().map(|name| Self::of_settings(name, &types, states, settings)).collect()
+    }
+
+    fn of_settings(name: String, types: &PluginTypes, states: &TypeStates, settings: &Settings) -> Self {
         let file = types.file(&name);
         let (source, state) = if settings.resolve(&name).options.is_external {
             (PluginSource::ExternalWorkers, ShownState::Known(PluginState::External))
@@ -130,4 +212,9 @@ impl PluginObject {
 
 fn paused_at(job_type: &str, states: &TypeStates) -> Option<Instant> {
     states.pause_of(job_type).map(|pause| Instant(pause.since))
+}
+
+/// Introduces the plugins that a daemon would serve, because the `running` ones serve none.
+pub fn caveat(running: &[Daemon]) -> String {
+    format!("{}; with these settings, a daemon would serve:", daemons::describe(running))
 }

@@ -2,7 +2,7 @@
 
 use jobq_queue::{Daemon, Remedy, SettingsProblem};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::api::format::cell::cell;
 
@@ -13,31 +13,27 @@ const LISTED_PROBLEMS: usize = 10;
 const MAX_MESSAGE: usize = 600;
 
 /// A reason why a daemon's saved settings aren't in effect.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "SettingsProblem")]
 pub struct SettingsProblemObject {
     /// What it takes to put them into effect: `fix` if they were rejected, `reload` if they aren't applied
     /// automatically, or `restart`.
-    remedy: &'static str,
+    #[schemars(with = "String")]
+    pub remedy: Remedy,
     /// The only job type that is affected; `null` if there is none.
-    r#type: Option<String>,
+    pub r#type: Option<String>,
     /// One line that describes the problem and its remedy.
-    message: String,
+    pub message: String,
 }
 
 impl From<&SettingsProblem> for SettingsProblemObject {
     fn from(problem: &SettingsProblem) -> Self {
-        let remedy = match problem.remedy {
-            Remedy::Fix => "fix",
-            Remedy::Reload => "reload",
-            Remedy::Restart => "restart",
-        };
-        Self { remedy, r#type: problem.job_type.clone(), message: problem.message.clone() }
+        Self { remedy: problem.remedy, r#type: problem.job_type.clone(), message: problem.message.clone() }
     }
 }
 
 /// Returns a line for each problem in the settings of `daemons`. With `job_type`, problems of other types are left out.
-pub fn notes(daemons: &[Daemon], job_type: Option<&str>) -> Vec<String> {
+pub(crate) fn notes(daemons: &[Daemon], job_type: Option<&str>) -> Vec<String> {
     let mut notes = Vec::new();
     for daemon in daemons {
         for problem in daemon.settings.problems.iter().filter(|problem| concerns(problem, job_type)) {

@@ -6,25 +6,39 @@ use std::num::NonZeroU32;
 use jobq_config::Settings;
 use jobq_queue::{Daemon, Status, Store, StoreError, Timestamp, TypeOverview, TypePattern, TypeStates, VersionRecord};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::daemons;
-use super::daemons::DaemonObject;
 use super::known_types::unserved;
+use super::pauses::PauseObject;
 use crate::api::format::instant::Instant;
+use crate::api::recent::Recent;
 use crate::api::status::count;
 
-/// The output of `jobq status --types`.
-#[derive(Debug, Serialize)]
+/// The job types, sorted by name.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Types {
     /// One entry per job type.
-    pub types: Vec<TypeObject>,
-    /// The running daemons.
-    pub daemons: Vec<DaemonObject>,
+    pub types: Vec<TypeRow>,
+    /// The number of deployed types that are left out because they are idle. `/v1/deployments` lists them all.
+    pub omitted: usize,
+}
+
+/// A job type with its job counts, limits and recent statistics.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct TypeRow {
+    /// Its job counts and limits.
+    #[serde(flatten)]
+    pub object: TypeObject,
+    /// Its statistics.
+    #[serde(flatten)]
+    pub recent: Recent,
+    /// The pause that applies to this type, either its own or a pause of all types; `null` if there is none.
+    pub pause: Option<PauseObject>,
 }
 
 /// A job type with its job counts and limits.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "JobType")]
 pub struct TypeObject {
     /// The name of the job type.
@@ -50,9 +64,9 @@ pub struct TypeObject {
     /// The SHA-256 of the newest version of its plugin.
     pub digest: Option<String>,
     /// When the type was paused; `null` if it isn't paused.
-    paused_at: Option<Instant>,
+    pub paused_at: Option<Instant>,
     /// Whether external workers run its jobs.
-    external: bool,
+    pub external: bool,
     /// Whether its handler is a deployment.
     pub deployed: bool,
     /// Why its due jobs aren't being run; `null` if they are, or if none is due.

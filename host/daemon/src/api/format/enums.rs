@@ -4,7 +4,18 @@ use std::borrow::Cow;
 
 use jobq_queue::{DependencyState, LogSource, Outcome, Status, WaitKind, Waiting};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::{Serialize, Serializer};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+/// Deserializes a string as the one of `all` that has this `name`.
+pub(crate) fn deserialize_word<'de, D: Deserializer<'de>, T: Copy>(
+    deserializer: D,
+    all: impl IntoIterator<Item = T>,
+    name: fn(T) -> &'static str,
+) -> Result<T, D::Error> {
+    let text = String::deserialize(deserializer)?;
+    all.into_iter().find(|word| name(*word) == text).ok_or_else(|| D::Error::custom(format!("unknown value `{text}`")))
+}
 
 macro_rules! words {
     ($(#[$about:meta])* $name:ident($word:ty) = $all:expr) => {
@@ -22,6 +33,12 @@ macro_rules! words {
         impl Serialize for $name {
             fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
                 serializer.serialize_str(self.as_str())
+            }
+        }
+
+        impl<'de> Deserialize<'de> for $name {
+            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                deserialize_word(deserializer, $all.map(Self), Self::as_str)
             }
         }
 

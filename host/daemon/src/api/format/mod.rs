@@ -2,6 +2,6 @@
 
 pub mod cell;
 pub mod enums;
-pub(crate) mod instant;
+pub mod instant;
 pub mod parse;
 pub mod when;

@@ -19,7 +19,7 @@ pub fn duration(text: &str) -> Result<Duration, Failure> {
 
 /// Parses a timestamp: RFC 3339, a time in a zone such as `2026-12-01T03:00[America/New_York]`, or a date and time in
 /// this machine's zone.
-pub(crate) fn instant(text: &str) -> Result<Timestamp, Failure> {
+pub fn instant(text: &str) -> Result<Timestamp, Failure> {
     let refused = |reason: String| Failure::usage(format!("`{text}` is not a timestamp: {reason}"));
     let instant = if text.contains('[') {
         let zoned = text.parse::<ZonedDateTime>().map_err(|error| refused(error.to_string()))?;

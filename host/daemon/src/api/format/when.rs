@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use jobq_queue::{Job, Status, Timestamp, Waiting};
+use jobq_queue::Timestamp;
 
 /// Formats `at` relative to `now`, such as `in 3m` or `2h ago`.
 pub fn relative(at: Timestamp, now: Timestamp) -> String {
@@ -21,18 +21,6 @@ pub fn relative(at: Timestamp, now: Timestamp) -> String {
 /// Formats `at` as a timestamp, followed by the relative time.
 pub fn both(at: Timestamp, now: Timestamp) -> String {
     format!("{at} ({})", relative(at, now))
-}
-
-/// Formats the time that matters for the job's state: when it is due, when it started or when it ended.
-pub fn of_job(job: &Job, now: Timestamp) -> String {
-    match job.waiting(now) {
-        Some(Waiting::Blocked | Waiting::Suspended) => "-".to_owned(),
-        Some(Waiting::Scheduled | Waiting::Stuck) => relative(job.scheduled_at, now),
-        Some(Waiting::Due) if now.since(job.scheduled_at) < Duration::from_secs(1) => "due".to_owned(),
-        Some(Waiting::Due) => format!("due {}", relative(job.scheduled_at, now)),
-        None if job.status == Status::Running => format!("for {}", coarse(now.since(job.started_at.unwrap_or(now)))),
-        None => job.completed_at.map_or_else(|| "-".to_owned(), |at| relative(at, now)),
-    }
 }
 
 /// Formats timestamps in `zone`, omitting the seconds if they are all zero.

@@ -1,16 +1,17 @@
 //! Authorises the jobs of one request, after looking up the parents that they name.
 
+use std::collections::BTreeSet;
+
 use jobq_config::Settings;
 use jobq_queue::{Inspector, NewJob, StoreError, TenantName};
 use jobq_worker::authorization::{Caller, Denial, Facts, Parent, authorize};
-use std::collections::BTreeSet;
 use thiserror::Error;
 
-use crate::api::{Code, Failure, RequestError};
+use crate::api::{Code, Failure};
 
 /// Why the jobs of a request weren't authorised.
 #[derive(Debug, Error)]
-pub enum AuthorizeError {
+pub(crate) enum AuthorizeError {
     /// The job with this zero-based index breaks a rule.
     #[error("{1}")]
     Denied(usize, Denial),
@@ -21,7 +22,7 @@ pub enum AuthorizeError {
 
 /// Returns the tenants that own `types`. A write that adds something to those types must
 /// [require](jobq_queue::WriteContext::required_tenants) them.
-pub fn owners<'t>(types: impl IntoIterator<Item = &'t str>, settings: &Settings) -> Vec<TenantName> {
+pub(crate) fn owners<'t>(types: impl IntoIterator<Item = &'t str>, settings: &Settings) -> Vec<TenantName> {
     let tenants = types.into_iter().filter_map(|job_type| settings.resolve(job_type).tenant());
     let names: BTreeSet<TenantName> = tenants.map(|tenant| tenant.name.clone()).collect();
     names.into_iter().collect()
@@ -32,7 +33,7 @@ pub fn owners<'t>(types: impl IntoIterator<Item = &'t str>, settings: &Settings)
 /// # Errors
 ///
 /// Fails at the first job that is denied, or if the store fails.
-pub async fn authorize_all(
+pub(crate) async fn authorize_all(
     caller: &Caller,
     jobs: &[NewJob],
     store: &dyn Inspector,
@@ -69,15 +70,6 @@ impl From<Denial> for Failure {
         match denial.hint() {
             Some(hint) => failure.hint(hint),
             None => failure,
-        }
-    }
-}
-
-impl From<AuthorizeError> for RequestError {
-    fn from(error: AuthorizeError) -> Self {
-        match error {
-            AuthorizeError::Denied(_, denial) => Self::Refused(denial.into()),
-            AuthorizeError::Store(error) => Self::Store(error),
         }
     }
 }

@@ -19,7 +19,7 @@ use crate::api::format::cell::cell;
 const MAX_ENTRIES: usize = 500_000;
 
 /// Parsing stops after this many invalid jobs.
-pub(crate) const MAX_ERRORS: usize = 20;
+pub const MAX_ERRORS: usize = 20;
 
 /// The maximum number of characters in the error message for one job. A message may quote the job's JSON.
 const MAX_ERROR: usize = 1_000;
@@ -89,8 +89,8 @@ impl ParsedJobs {
 ///
 /// # Errors
 ///
-/// Fails if the body is malformed, a job is of a type that the caller may not use, or there are over `max_jobs` jobs or
-/// 500,000 tags and dependencies.
+/// Fails if the body is malformed, a job is of a type that the caller may not use, or there are over `max_jobs` jobs or,
+/// unless the command line has opened the database itself, 500,000 tags and dependencies.
 pub fn parse(
     body: &[u8],
     format: Format,
@@ -120,7 +120,7 @@ pub fn parse(
             Err(_) => errors += 1,
         }
         jobs.push(job.map_err(|error| cell(&error, MAX_ERROR)));
-        if entries > MAX_ENTRIES {
+        if entries > MAX_ENTRIES && !matches!(caller, Caller::CommandLine) {
             return Err(BulkError::TooMany(MAX_ENTRIES, "tags and dependencies"));
         }
         if errors == MAX_ERRORS {

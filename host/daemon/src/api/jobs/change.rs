@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use jobq_queue::{
     BulkResult, Cancelled, Cascade, Deleted, DropSteps, Id, JobRef, Payload, Retried, Selected, Status, Store,
     StoreError, WriteContext,
 };
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::lookup::{job_id, no_such_job};
+use super::lookup::no_such_job;
 use crate::api::format::cell::cell;
 use crate::api::{Code, Failure, RequestError};
 
@@ -25,7 +26,7 @@ const LISTED_STEPS: usize = 20;
 
 /// A manual change to jobs.
 #[derive(Clone, Debug)]
-pub enum Change {
+pub(crate) enum Change {
     /// Retries the jobs, after deleting the given steps.
     Retry(DropSteps),
     /// Cancels the jobs, and the jobs that depend on them in the given way.
@@ -47,6 +48,8 @@ pub struct OperationWords {
     pub from: &'static [Status],
     /// The states to select if the user's filter doesn't name any.
     pub default: &'static [Status],
+    /// Converts the totals of a bulk change to their JSON form.
+    pub counts: fn(Batch) -> ChangedJobs,
 }
 
 /// The wording of messages about retries.
@@ -56,13 +59,22 @@ pub const RETRY: OperationWords = OperationWords {
     now: "pending",
     from: &[Status::Failed, Status::Dead, Status::Cancelled],
     default: &[Status::Dead],
+    counts: |Batch { changed, key_taken, no_step, gone, .. }| {
+        ChangedJobs::Retried(RetriedJobs { retried: changed, key_taken, no_step, changed_meanwhile: gone })
+    },
 };
 
 const UNFINISHED: &[Status] = &[Status::Pending, Status::Running, Status::Failed];
 
 /// The wording of messages about cancellations.
-pub const CANCEL: OperationWords =
-    OperationWords { name: "cancel", done: "cancelled", now: "cancelled", from: UNFINISHED, default: UNFINISHED };
+pub const CANCEL: OperationWords = OperationWords {
+    name: "cancel",
+    done: "cancelled",
+    now: "cancelled",
+    from: UNFINISHED,
+    default: UNFINISHED,
+    counts: |sum| ChangedJobs::Cancelled(CancelledJobs { cancelled: sum.changed, changed_meanwhile: sum.gone }),
+};
 
 /// The wording of messages about deletions.
 pub const DELETE: OperationWords = OperationWords {
@@ -71,15 +83,18 @@ pub const DELETE: OperationWords = OperationWords {
     now: "deleted",
     from: &[Status::Pending, Status::Failed, Status::Completed, Status::Dead, Status::Cancelled],
     default: &[Status::Completed, Status::Dead, Status::Cancelled],
+    counts: |Batch { changed, gone, kept, obstacles, .. }| {
+        ChangedJobs::Deleted(DeletedJobs { deleted: changed, changed_meanwhile: gone, kept, obstacles })
+    },
 };
 
 /// What changes need.
 #[derive(Clone)]
-pub struct Queue {
+pub(crate) struct Queue {
     /// The store that changes are written to.
-    pub store: Arc<dyn Store>,
+    pub(crate) store: Arc<dyn Store>,
     /// Who makes the changes.
-    pub context: WriteContext,
+    pub(crate) context: WriteContext,
 }
 
 /// The result of one batch, or the sum of several.
@@ -100,7 +115,8 @@ pub struct Batch {
 }
 
 impl Batch {
-    fn add(&mut self, other: Self) {
+    /// Adds the counts of another batch.
+    pub fn add(&mut self, other: Self) {
         self.changed += other.changed;
         self.gone += other.gone;
         self.key_taken += other.key_taken;
@@ -117,6 +133,22 @@ impl From<BulkResult> for Batch {
     }
 }
 
+impl From<ChangedJobs> for Batch {
+    fn from(counts: ChangedJobs) -> Self {
+        match counts {
+            ChangedJobs::Retried(RetriedJobs { retried, key_taken, no_step, changed_meanwhile }) => {
+                Self { changed: retried, gone: changed_meanwhile, key_taken, no_step, ..Self::default() }
+            }
+            ChangedJobs::Cancelled(CancelledJobs { cancelled, changed_meanwhile }) => {
+                Self { changed: cancelled, gone: changed_meanwhile, ..Self::default() }
+            }
+            ChangedJobs::Deleted(DeletedJobs { deleted, changed_meanwhile, kept, obstacles }) => {
+                Self { changed: deleted, gone: changed_meanwhile, kept, obstacles, ..Self::default() }
+            }
+        }
+    }
+}
+
 impl From<Deleted> for Batch {
     fn from(result: Deleted) -> Self {
         let Deleted { deleted, gone, kept, obstacles } = result;
@@ -126,7 +158,7 @@ impl From<Deleted> for Batch {
 
 impl Change {
     /// Returns the words that messages use for this operation.
-    pub const fn operation(&self) -> &'static OperationWords {
+    pub(crate) const fn operation(&self) -> &'static OperationWords {
         match self {
             Self::Retry(_) => &RETRY,
             Self::Cancel(_) => &CANCEL,
@@ -134,33 +166,59 @@ impl Change {
         }
     }
 
-    /// Changes one job, whose id may be abbreviated. Returns the state that it was in.
+    /// Changes the jobs `ids`. Returns the state that each was in, or why it wasn't changed, in the same order. An error
+    /// names other jobs and stored steps only if `may_read` is true.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the store fails during a retry. No job is retried then.
+    pub(crate) async fn each(
+        &self,
+        queue: &Queue,
+        ids: &[Id],
+        may_read: bool,
+    ) -> Result<Vec<Result<Status, RequestError>>, StoreError> {
+        match self {
+            // A retry takes one transaction, because a child must not start before its parent is retried.
+            Self::Retry(steps) => {
+                let results = queue.store.retry_each(&queue.context, ids.to_vec(), steps.clone()).await?;
+                Ok(results
+                    .into_iter()
+                    .zip(ids)
+                    .map(|(retried, id)| previous_status(retried, id, steps, may_read))
+                    .collect())
+            }
+            // The store commits concurrent calls together.
+            Self::Cancel(cascade) => Ok(join_all(ids.iter().map(|id| cancel(queue, id, *cascade))).await),
+            Self::Delete => {
+                let results = join_all(ids.iter().map(|id| delete(queue, id, None))).await;
+                queue.store.erase_deleted().await;
+                Ok(results)
+            }
+        }
+    }
+
+    /// Returns the state of a job, without changing it.
     ///
     /// # Errors
     ///
     /// Fails if there is no such job, or if its state doesn't allow the change.
-    pub async fn one(self, queue: Queue, typed: Id) -> Result<Status, RequestError> {
-        let id = job_id(&*queue.store, &typed).await?;
-        match self {
-            Self::Retry(steps) => retry(&queue, &id, steps, None, true).await,
-            Self::Cancel(cascade) => cancel(&queue, &id, cascade).await,
-            Self::Delete => delete(&queue, &id, None).await,
+    pub(crate) async fn preview(&self, store: &dyn Store, id: &Id) -> Result<Status, RequestError> {
+        let OperationWords { done, from, .. } = self.operation();
+        let status = store.find(id).await?.ok_or_else(|| no_such_job(id))?.status;
+        if from.contains(&status) {
+            return Ok(status);
         }
+        let hint = format!("only {} jobs can be", words(from).replace(" or ", " and "));
+        Err(Failure::new(Code::Conflict, format!("job {id} is {status} and cannot be {done}")).hint(hint).into())
     }
 
-    /// Changes each job in `jobs` that is still in one of the states in `from`. After each batch, `progress` is called
-    /// with the number of jobs changed so far.
+    /// Changes each job in `jobs` that is still in one of the states in `from`.
     ///
     /// # Errors
     ///
     /// Fails if the store does. Earlier batches stay committed.
-    pub async fn many(
-        &self,
-        queue: &Queue,
-        jobs: &[JobRef],
-        from: &[Status],
-        mut progress: impl FnMut(usize),
-    ) -> Result<Batch, Interrupted> {
+    pub(crate) async fn many(&self, queue: &Queue, jobs: &[JobRef], from: &[Status]) -> Result<Batch, Interrupted> {
         let mut sum = Batch::default();
         let mut jobs = jobs.to_vec();
         if matches!(self, Self::Retry(_)) {
@@ -191,7 +249,6 @@ impl Change {
             };
             left = later;
             sum.add(batch);
-            progress(sum.changed);
         }
 
         if matches!(self, Self::Delete) {
@@ -210,29 +267,12 @@ impl Change {
             Self::Delete => store.delete_many(context, jobs, from).await?.into(),
         })
     }
-
-    /// Converts the totals to their JSON representation.
-    pub fn object(&self, sum: &Batch) -> ChangedJobs {
-        let changed_meanwhile = sum.gone;
-        match self {
-            Self::Retry(_) => ChangedJobs::Retried(RetriedJobs {
-                retried: sum.changed,
-                key_taken: sum.key_taken,
-                no_step: sum.no_step,
-                changed_meanwhile,
-            }),
-            Self::Cancel(_) => ChangedJobs::Cancelled(CancelledJobs { cancelled: sum.changed, changed_meanwhile }),
-            Self::Delete => {
-                ChangedJobs::Deleted(DeletedJobs { deleted: sum.changed, changed_meanwhile, kept: sum.kept })
-            }
-        }
-    }
 }
 
 /// A bulk change stopped because the store failed. The batches before the failure stay committed.
 #[derive(Debug, thiserror::Error)]
 #[error("{changed} of {all} jobs were {done} before the error")]
-pub struct Interrupted {
+pub(crate) struct Interrupted {
     changed: usize,
     all: usize,
     done: &'static str,
@@ -258,40 +298,6 @@ pub(crate) async fn retry(
         None => queue.store.retry(&queue.context, id, dropped).await?,
     };
     previous_status(retried, id, &steps, may_read)
-}
-
-/// Retries jobs, whose ids may be abbreviated, in one transaction: a child must not start before its parent is retried.
-///
-/// Returns the state that each job was in, or why it wasn't retried, in the order of `typed`.
-///
-/// # Errors
-///
-/// Fails if the store fails. No job is retried then.
-pub async fn retry_together(
-    queue: &Queue,
-    typed: &[Id],
-    steps: &DropSteps,
-) -> Result<Vec<Result<Status, RequestError>>, StoreError> {
-    let mut ids = Vec::with_capacity(typed.len());
-    for typed in typed {
-        ids.push(job_id(&*queue.store, typed).await);
-    }
-
-    // The store returns one result for each id that was found, in the same order.
-    let found = ids.iter().flatten().cloned().collect();
-    let mut results = queue.store.retry_each(&queue.context, found, steps.clone()).await?.into_iter();
-
-    let mut statuses = Vec::with_capacity(ids.len());
-    for id in ids {
-        match id {
-            Ok(id) => {
-                let retried = results.next().unwrap_or(Retried::NotFound);
-                statuses.push(previous_status(retried, &id, steps, true));
-            }
-            Err(error) => statuses.push(Err(error)),
-        }
-    }
-    Ok(statuses)
 }
 
 /// Returns the state that a job was retried from, or explains why it wasn't retried.
@@ -349,7 +355,7 @@ fn no_such_step(id: &Id, steps: &DropSteps, names: &[String]) -> Failure {
     failure.hint(hint)
 }
 
-async fn cancel(queue: &Queue, id: &Id, cascade: Cascade) -> Result<Status, RequestError> {
+pub(crate) async fn cancel(queue: &Queue, id: &Id, cascade: Cascade) -> Result<Status, RequestError> {
     match queue.store.cancel_with(&queue.context, id, cascade).await? {
         Cancelled::From(status) => Ok(status),
         Cancelled::NotFound => Err(no_such_job(id).into()),
@@ -410,7 +416,7 @@ impl ChangedJob {
 }
 
 /// The result of a bulk change.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum ChangedJobs {
     /// The result of a bulk retry.
@@ -422,44 +428,47 @@ pub enum ChangedJobs {
 }
 
 /// The counts for a bulk retry.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct RetriedJobs {
     /// The number of jobs retried.
-    retried: usize,
+    pub retried: usize,
     /// The number of jobs skipped because another job holds their unique key, or has replaced them.
-    key_taken: usize,
+    pub key_taken: usize,
     /// The number of jobs skipped because they don't have the given step, or might not reach it.
-    no_step: usize,
+    pub no_step: usize,
     /// The number of jobs skipped because they changed after they were selected.
-    changed_meanwhile: usize,
+    pub changed_meanwhile: usize,
 }
 
 /// The counts for a bulk cancellation.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct CancelledJobs {
     /// The number of jobs cancelled.
-    cancelled: usize,
+    pub cancelled: usize,
     /// The number of jobs skipped because they changed after they were selected.
-    changed_meanwhile: usize,
+    pub changed_meanwhile: usize,
 }
 
 /// The counts for a bulk deletion.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct DeletedJobs {
     /// The number of jobs deleted.
-    deleted: usize,
+    pub deleted: usize,
     /// The number of jobs skipped because they changed after they were selected.
-    changed_meanwhile: usize,
+    pub changed_meanwhile: usize,
     /// The number of jobs kept because something still refers to them.
-    kept: usize,
+    pub kept: usize,
+    /// The reasons why they were kept. Only present if any were.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub obstacles: BTreeSet<String>,
 }
 
 /// The result of a dry run.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(inline)]
 pub struct DryRun {
     /// Always `true`.
-    dry_run: bool,
+    pub dry_run: bool,
     /// The number of matching jobs.
     pub matched: usize,
     /// The ids of the first ten matching jobs.

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use jobq_queue::{Filter, Inspector, JobRef, JobSummary, Order, Page, Status, StoreError, Timestamp};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::error_pattern::error_pattern;
@@ -21,7 +21,7 @@ const MAX_ERROR: usize = 300;
 const FINGERPRINT: usize = 16;
 
 /// Dead jobs, grouped by type and error.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct DeadGroups {
     /// The groups, starting with the one whose latest job died most recently.
     pub groups: Vec<DeadGroup>,
@@ -32,20 +32,20 @@ pub struct DeadGroups {
 }
 
 /// Dead jobs of one type with the same error.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct DeadGroup {
     /// The job type.
     pub r#type: String,
     /// The first line of the latest job's error.
     pub error: String,
     /// The error with each variable part, such as an id, an address or a path, replaced by `…`.
-    pattern: String,
+    pub pattern: String,
     /// Identifies the group. To list or retry its jobs over HTTP, pass this as the filter `dead_group`.
-    fingerprint: String,
+    pub fingerprint: String,
     /// The number of dead jobs in the group.
     pub count: usize,
     /// When the earliest job died.
-    first_at: Instant,
+    pub first_at: Instant,
     /// When the most recent job died.
     pub last_at: Instant,
     /// The id of the job that died last.
@@ -56,7 +56,7 @@ pub struct DeadGroup {
 
 impl DeadGroups {
     /// Reads the newest dead jobs and groups them.
-    pub async fn read(store: &dyn Inspector) -> Result<Self, StoreError> {
+    pub(crate) async fn read(store: &dyn Inspector) -> Result<Self, StoreError> {
         Ok(store.summaries(Self::filter()).await?.into())
     }
 

@@ -1,11 +1,11 @@
-//! Edits a pending or failed job, from the flags of `jobq edit` or the body of `PATCH /v1/jobs/{id}`.
+//! Edits a pending or failed job, from the body of `PATCH /v1/jobs/{id}`.
 
 use std::num::NonZeroU32;
 
 use jobq_config::Settings;
 use jobq_queue::{Edit, Edited, Group, Id, Payload, Priority, Store, WriteContext};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::lookup::no_such_job;
@@ -14,7 +14,7 @@ use super::waits::Suspension;
 use crate::api::{Code, Failure, RequestError};
 
 /// New values for a job. Omitted fields are left unchanged.
-#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Edit")]
 pub struct EditFields {
@@ -26,7 +26,7 @@ pub struct EditFields {
     /// Jobs with a higher priority are claimed first.
     pub priority: Option<Priority>,
     /// Any JSON value. Finished steps keep their results.
-    #[serde(default, deserialize_with = "deserialize_some")]
+    #[serde(default, deserialize_with = "deserialize_some", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "serde_json::Value")]
     pub payload: Option<Box<RawValue>>,
     /// The maximum number of attempts. The job gets at least one more, even if it has already reached this number.
@@ -43,7 +43,7 @@ impl EditFields {
     /// # Errors
     ///
     /// Fails if there is no such job, it is neither pending nor failed, or a value is invalid.
-    pub async fn apply(
+    pub(crate) async fn apply(
         &self,
         store: &dyn Store,
         context: &WriteContext,

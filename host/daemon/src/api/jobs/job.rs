@@ -1,101 +1,112 @@
 //! A job as JSON, with what belongs to it: attempts, steps, signals, manual changes, parents, children and log lines.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use jobq_queue::{AttemptPage, Id, Inspector, StoreError, Timestamp};
+use jobq_config::Settings;
+use jobq_hosting::with_deployments;
+use jobq_queue::{AttemptPage, Id, Inspector, Status, Store, StoreError, Timestamp, Waiting};
+use jobq_worker::JobTypes;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::link::JobLink;
 use super::lookup::no_such_job;
 use super::step::Step;
 use super::waits::{Signal, Suspension, Wait};
 use crate::api::RequestError;
-use crate::api::format::cell::{cell, first_line};
 use crate::api::format::enums::{AttemptOutcome, Dependency, JobStatus, LineSource, WaitingFor};
 use crate::api::format::instant::{Instant, millis};
-
-/// The maximum number of characters of an error in a list.
-const MAX_ERROR: usize = 300;
-
-/// The maximum number of characters of a payload in a list.
-const MAX_PREVIEW: usize = 200;
-
-/// A job in a list.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-#[schemars(rename = "JobSummary")]
-pub(crate) struct ListedJob {
-    #[serde(flatten)]
-    summary: JobSummary,
-    /// The first 200 characters of the payload on one line, ending in `…` if there are more.
-    payload_preview: String,
-}
+use crate::api::format::when;
 
 /// A job without its payload and its result.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(inline)]
-pub(crate) struct JobSummary {
+pub struct JobSummary {
     /// The job's id.
-    pub(crate) id: String,
+    pub id: String,
     /// The job type.
-    pub(crate) r#type: String,
+    pub r#type: String,
     /// The job's current state.
-    pub(crate) status: JobStatus,
+    pub status: JobStatus,
     /// What the job is waiting for; `null` unless it is pending or failed.
-    waiting: Option<WaitingFor>,
+    pub waiting: Option<WaitingFor>,
     /// Jobs with a higher priority are claimed first.
-    priority: i16,
+    pub priority: i16,
     /// The number of attempts that have ended.
-    attempts: u32,
+    pub attempts: u32,
     /// The maximum number of attempts; `null` if the type's setting applies.
-    max_attempts: Option<u32>,
+    pub max_attempts: Option<u32>,
     /// The timeout for each attempt; `null` if the type's setting applies.
-    timeout_ms: Option<u64>,
+    pub timeout_ms: Option<u64>,
     /// When the job is or was due.
-    scheduled_at: Instant,
+    pub scheduled_at: Instant,
     /// When the latest attempt started.
-    started_at: Option<Instant>,
+    pub started_at: Option<Instant>,
     /// When the job finished.
-    pub(crate) completed_at: Option<Instant>,
+    pub completed_at: Option<Instant>,
     /// The error of the latest failed attempt. Lists show only its first line.
-    pub(crate) error: Option<String>,
+    pub error: Option<String>,
     /// When the job was enqueued.
-    created_at: Instant,
+    pub created_at: Instant,
     /// The job's unique key; `null` if it has none.
-    unique_key: Option<String>,
+    pub unique_key: Option<String>,
     /// The job's group; `null` if it has none.
-    group_key: Option<String>,
+    pub group_key: Option<String>,
     /// The job holds its unique key until this time, even if it completes earlier.
-    unique_until: Option<Instant>,
+    pub unique_until: Option<Instant>,
     /// The deadline for starting the first attempt.
-    start_by: Option<Instant>,
+    pub start_by: Option<Instant>,
     /// The trace that the job continues, in W3C Trace Context format.
-    traceparent: Option<String>,
+    pub traceparent: Option<String>,
     /// The job's tags, as name-value pairs.
-    tags: BTreeMap<String, String>,
+    pub tags: BTreeMap<String, String>,
     /// The id of the job whose handler enqueued it. That job may have been deleted since.
-    enqueued_by: Option<String>,
+    pub enqueued_by: Option<String>,
     /// The fencing token of the latest attempt.
-    lease: i64,
+    pub lease: i64,
     /// When the current lease expires, unless it is renewed.
-    lease_until: Option<Instant>,
+    pub lease_until: Option<Instant>,
     /// The daemon or external worker that ran the latest attempt.
-    worker: Option<String>,
+    pub worker: Option<String>,
     /// The progress that the latest attempt reported.
-    progress: Option<Progress>,
+    pub progress: Option<Progress>,
 }
 
 /// The progress of a job, as reported by its handler.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-pub(crate) struct Progress {
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Progress {
     /// The percentage done, from 0 to 100.
-    percent: u8,
+    pub percent: u8,
     /// A short status message, which may be empty.
-    message: String,
+    pub message: String,
 }
 
 impl JobSummary {
-    fn new(job: &jobq_queue::Job, now: Timestamp) -> Self {
+    /// Returns the word that users see for the job's state: its status, `suspended` or `stuck`.
+    pub const fn status_name(&self) -> &'static str {
+        match self.waiting {
+            Some(waiting @ WaitingFor(Waiting::Suspended | Waiting::Stuck)) => waiting.as_str(),
+            _ => self.status.as_str(),
+        }
+    }
+
+    /// Formats the time that matters for the job's state: when it is due, when it started or when it ended.
+    pub fn when(&self, now: Timestamp) -> String {
+        let due = self.scheduled_at.0;
+        match self.waiting.map(|waiting| waiting.0) {
+            Some(Waiting::Blocked | Waiting::Suspended) => "-".to_owned(),
+            Some(Waiting::Scheduled | Waiting::Stuck) => when::relative(due, now),
+            Some(Waiting::Due) if now.since(due) < Duration::from_secs(1) => "due".to_owned(),
+            Some(Waiting::Due) => format!("due {}", when::relative(due, now)),
+            None if self.status.0 == Status::Running => {
+                format!("for {}", when::coarse(now.since(self.started_at.map_or(now, |at| at.0))))
+            }
+            None => self.completed_at.map_or_else(|| "-".to_owned(), |at| when::relative(at.0, now)),
+        }
+    }
+
+    pub(crate) fn new(job: &jobq_queue::Job, now: Timestamp) -> Self {
         Self {
             waiting: job.waiting(now).map(WaitingFor),
             enqueued_by: job.enqueued_by.as_ref().map(ToString::to_string),
@@ -125,38 +136,37 @@ impl JobSummary {
     }
 }
 
-impl ListedJob {
-    /// Shortens the error to its first line, and the payload to a preview.
-    pub(crate) fn new(job: &jobq_queue::JobSummary, now: Timestamp) -> Self {
-        let error = job.error.as_ref().map(|error| first_line(error, MAX_ERROR));
-        let payload_preview = cell(&job.payload, MAX_PREVIEW);
-        Self { summary: JobSummary { error, ..JobSummary::new(job, now) }, payload_preview }
-    }
-}
-
 /// A job with its payload and result.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Job {
+    /// Everything but the payload and the result.
     #[serde(flatten)]
-    pub(crate) summary: JobSummary,
+    pub summary: JobSummary,
     /// The payload as JSON text, exactly as it was enqueued.
-    payload: String,
+    pub payload: String,
     /// The result, exactly as the handler returned it.
-    result: Option<String>,
+    pub result: Option<String>,
 }
 
 impl Job {
     /// Describes `job` at `now`, the time by the database's clock.
-    pub fn new(job: &jobq_queue::Job, now: Timestamp) -> Self {
+    pub(crate) fn new(job: &jobq_queue::Job, now: Timestamp) -> Self {
         Self { summary: JobSummary::new(job, now), payload: job.payload.clone(), result: job.result.clone() }
     }
 }
 
 /// A job with its history and related jobs.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct JobDetails {
+    /// The job itself.
     #[serde(flatten)]
-    pub(crate) job: Job,
+    pub job: Job,
+    /// The number of its last attempt, by its own `max_attempts` or else its type's.
+    pub attempt_limit: u32,
+    /// The timeout for each attempt of its type.
+    pub type_timeout_ms: u64,
+    /// The number of crashes of a daemon or worker that it is suspected of; `null` unless it is a suspect.
+    pub suspected_crashes: Option<u32>,
     /// The last 100 attempts that have ended, oldest first.
     pub attempts_log: Vec<Attempt>,
     /// Its steps, in the order in which they first began.
@@ -164,6 +174,8 @@ pub struct JobDetails {
     /// What its handler is waiting for; `null` unless it is suspended. Of several waits, this is the first for a signal
     /// or for jobs, or else the sleep that ends first. `steps` has them all.
     pub wait: Option<Wait>,
+    /// The rest of what its handler is waiting for.
+    pub other_waits: Vec<Wait>,
     /// The signals that it has received, oldest first.
     pub signals: Vec<Signal>,
     /// The last 100 manual changes, oldest first.
@@ -199,48 +211,54 @@ impl LaterAttempts {
 }
 
 impl JobDetails {
-    /// Reads a job with its history and related jobs.
-    ///
-    /// # Errors
-    ///
-    /// Fails if there is no such job, or the store fails.
-    pub async fn read(store: &dyn Inspector, id: &Id) -> Result<(jobq_queue::Job, Self), RequestError> {
-        let (job, mut details, mut later) = Self::read_first_page(store, id).await?;
-        while later.has_more() {
-            details.attempts_log.extend(later.read(store).await?);
-        }
-        Ok((job, details))
-    }
-
-    /// Like [`read`](Self::read), but reads only the first page of attempts, because each attempt's error can be as
-    /// large as a result.
-    pub(crate) async fn read_first_page(
-        store: &dyn Inspector,
+    /// Reads a job with its history and related jobs. Only the first page of attempts is read, because each attempt's
+    /// error can be as large as a result.
+    pub(crate) async fn read(
+        store: &dyn Store,
         id: &Id,
-    ) -> Result<(jobq_queue::Job, Self, LaterAttempts), RequestError> {
+        settings: &Settings,
+    ) -> Result<(Self, LaterAttempts), RequestError> {
         let (job, AttemptPage { attempts, next }) = store.history(id).await?.ok_or_else(|| no_such_job(id))?;
         let steps = store.steps(id).await?;
         let relatives = store.relatives(id).await?;
         let changes = store.manual_changes(id).await?;
         let waits = store.waits(id).await?;
+        let job_types = with_deployments(store, [&*job.job_type].into(), settings).await?;
+
+        let mut current_waits = Suspension::of(&waits).into_iter().flat_map(Suspension::into_waits);
+        let is_suspect = job.crashes.is_suspect() && !job.status.is_terminal();
         let details = Self {
             job: Job::new(&job, store.now()),
+            attempt_limit: attempt_limit(&job, &job_types),
+            type_timeout_ms: millis(job_types.resolve(&job.job_type).options.limits.timeout),
+            suspected_crashes: if is_suspect { Some(job.crashes.0) } else { None },
             attempts_log: attempts.into_iter().map(Attempt::from).collect(),
             steps: Step::all(&job, steps, &waits),
-            wait: Suspension::of(&waits).map(|waiting| waiting.main),
+            wait: current_waits.next(),
+            other_waits: current_waits.collect(),
             signals: waits.signals.into_iter().map(Signal::from).collect(),
             changes: changes.into_iter().map(Change::from).collect(),
             parents: relatives.parents.iter().map(Relative::from).collect(),
             children: relatives.children.iter().map(Relative::from).collect(),
             follow_ups: relatives.follow_ups.into_iter().map(JobLink::from).collect(),
         };
-        let later = LaterAttempts { id: id.clone(), after: next, last: job.lease };
-        Ok((job, details, later))
+        Ok((details, LaterAttempts { id: id.clone(), after: next, last: job.lease }))
+    }
+
+    /// Returns everything that the job's handler is waiting for.
+    pub fn suspension(&self) -> Option<Suspension> {
+        Some(Suspension { main: self.wait.clone()?, others: self.other_waits.clone() })
     }
 }
 
+/// Returns the number of the last attempt that `job` gets.
+pub(super) fn attempt_limit(job: &jobq_queue::Job, job_types: &JobTypes) -> u32 {
+    let latest = job.attempts.saturating_add(u32::from(!job.status.is_terminal()));
+    job_types.resolve(&job.job_type).options.policy.last_attempt(job.max_attempts, job.forgiven, latest)
+}
+
 /// An attempt that has ended.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Attempt {
     /// The attempt number, starting at 1.
     pub attempt: u32,
@@ -252,7 +270,7 @@ pub struct Attempt {
     /// have left work undone. The attempt's log has the details, at the level `denial`.
     pub denied: bool,
     /// Its fencing token.
-    lease: i64,
+    pub lease: i64,
     /// When the attempt started.
     pub started_at: Instant,
     /// How long the attempt ran, in milliseconds.
@@ -270,7 +288,7 @@ pub struct Attempt {
     /// The SHA-256 of the plugin file that ran.
     pub digest: Option<String>,
     /// The daemon or external worker that ran it; `null` if unknown.
-    worker: Option<String>,
+    pub worker: Option<String>,
 }
 
 impl From<jobq_queue::AttemptRecord> for Attempt {
@@ -295,7 +313,7 @@ impl From<jobq_queue::AttemptRecord> for Attempt {
 }
 
 /// A manual change to a job.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Change {
     /// When the change was made.
     pub time: Instant,
@@ -315,7 +333,7 @@ impl From<jobq_queue::ManualChange> for Change {
 }
 
 /// A parent or a child of a job.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Relative {
     /// The related job's id.
     pub id: String,
@@ -323,7 +341,7 @@ pub struct Relative {
     pub status: JobStatus,
     /// The state of the dependency: `waiting` for the parent, `met`, `broken` (the child was cancelled) or `waived`
     /// (the child was retried without the parent).
-    dependency: Dependency,
+    pub dependency: Dependency,
 }
 
 impl From<&jobq_queue::Relative> for Relative {
@@ -333,20 +351,20 @@ impl From<&jobq_queue::Relative> for Relative {
 }
 
 /// A line in a job's log.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct LogLine {
     /// The number of the attempt.
-    attempt: u32,
+    pub attempt: u32,
     /// The fencing token of the attempt.
-    lease: i64,
+    pub lease: i64,
     /// When the line was written.
-    time: Instant,
+    pub time: Instant,
     /// Where the line came from.
-    source: LineSource,
+    pub source: LineSource,
     /// `debug`, `info`, `warn`, `error`, or `denial` for what the sandbox denied; `null` for stdout and stderr.
-    level: Option<&'static str>,
+    pub level: Option<String>,
     /// The text of the line.
-    message: String,
+    pub message: String,
 }
 
 impl From<&jobq_queue::LogLine> for LogLine {
@@ -356,8 +374,19 @@ impl From<&jobq_queue::LogLine> for LogLine {
             lease: line.lease,
             time: Instant(line.time),
             source: LineSource(line.source),
-            level: line.level,
+            level: line.level.map(str::to_owned),
             message: line.message.clone(),
         }
     }
+}
+
+/// A page of a job's log.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Logs {
+    /// The lines, oldest first. A page ends soon after 10,000 lines.
+    pub lines: Vec<LogLine>,
+    /// The `after` value for the next request.
+    pub next: String,
+    /// Whether more lines are stored already.
+    pub more: bool,
 }

@@ -1,12 +1,12 @@
 //! A reference to another job, as JSON.
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::api::format::enums::JobStatus;
 
 /// A reference to another job.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct JobLink {
     /// Its id.
     pub id: String,

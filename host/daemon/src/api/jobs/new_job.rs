@@ -1,23 +1,21 @@
-//! A new job as users describe it: the flags of `enqueue`, a line of a bulk file, or the body of `POST /v1/jobs`.
+//! A new job as clients describe it: the body of `POST /v1/jobs`, or an item of a bulk request.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt::Display;
 use std::time::Duration;
 
 use jobq_config::Settings;
-use jobq_queue::{Dependency, Due, Enqueued, Id, Inspector, NewJob, Priority};
-use jobq_worker::job_options;
-use jobq_worker::job_options::{JobOptionError, JobOptions, JobRequest};
+use jobq_queue::{Dependency, Due, Enqueued, Id, NewJob, Priority};
+use jobq_worker::job_options::{self, JobOptionError, JobOptions, JobRequest};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 
-use super::lookup::job_id;
+use crate::api::Failure;
 use crate::api::format::parse;
-use crate::api::{Failure, RequestError};
 
 /// A job to be enqueued.
-#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "NewJob")]
 pub struct JobFields {
@@ -25,7 +23,7 @@ pub struct JobFields {
     pub r#type: String,
     /// The handler's input: any JSON value, stored byte for byte. Defaults to `{}`.
     // `null` is a payload too; only an object without the field gets the default.
-    #[serde(default, deserialize_with = "deserialize_some")]
+    #[serde(default, deserialize_with = "deserialize_some", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "serde_json::Value")]
     pub payload: Option<Box<RawValue>>,
     /// Jobs with a higher priority are claimed first. Defaults to the type's setting.
@@ -97,7 +95,7 @@ impl JobFields {
     }
 
     /// Validates the fields and builds the job, without its parents.
-    pub fn job(&self, payload: String, settings: &Settings) -> Result<NewJob, Failure> {
+    pub(crate) fn job(&self, payload: String, settings: &Settings) -> Result<NewJob, Failure> {
         if self.id.is_some() {
             let failure = Failure::usage("`id` is only accepted for the follow-ups of an external worker");
             return Err(failure.hint("omit it, or use `key` to avoid duplicates"));
@@ -136,20 +134,6 @@ impl JobFields {
         let settled = self.after_settled.iter().map(|parent| (parent, true));
         self.after.iter().map(|parent| (parent, false)).chain(settled)
     }
-
-    /// Looks up the parents, whose ids may be abbreviated.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a parent doesn't exist, or its id is ambiguous.
-    pub async fn find_parents(&self, store: &dyn Inspector) -> Result<Vec<Dependency>, RequestError> {
-        let mut found = Vec::new();
-        for (typed, any_end) in self.parents() {
-            let parent = job_id(store, &Id::parse(typed).map_err(usage)?).await?;
-            found.push(Dependency { parent, any_end });
-        }
-        Ok(found)
-    }
 }
 
 /// Builds a batch of jobs that are enqueued together.
@@ -175,16 +159,6 @@ impl<'s> ManyJobs<'s> {
     /// The maximum size of one job as JSON, in bytes.
     pub(super) fn max_len(&self) -> usize {
         JobFields::max_len(self.settings)
-    }
-
-    /// Parses and validates the next job, given as a JSON object.
-    ///
-    /// # Errors
-    ///
-    /// Returns a one-line description of why the job is invalid.
-    pub fn add(&mut self, object: &[u8]) -> Result<NewJob, String> {
-        let fields = JobFields::parse(object)?;
-        self.job(fields).map_err(|failure| failure.in_one_line())
     }
 
     /// Validates the next job of the batch, and resolves the names of its parents to ids.
@@ -262,15 +236,18 @@ pub(crate) fn usage(error: impl Display) -> Failure {
 }
 
 /// The result of enqueueing a job.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "EnqueuedJob")]
 pub struct EnqueuedObject {
     /// The id of the new job, or of the existing job that holds its unique key.
-    pub(crate) id: String,
+    pub id: String,
     /// Whether a new job was added.
-    pub(crate) added: bool,
+    pub added: bool,
     /// Whether the job that holds the key was updated with the new payload and due time.
-    replaced: bool,
+    pub replaced: bool,
+    /// What may surprise the caller about how the job will run. Only present with `notes=true`, and if there is any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
 }
 
 impl From<&Enqueued> for EnqueuedObject {
@@ -279,6 +256,14 @@ impl From<&Enqueued> for EnqueuedObject {
             id: result.id().as_str().to_owned(),
             added: matches!(result, Enqueued::Added(_)),
             replaced: matches!(result, Enqueued::Replaced(_)),
+            notes: Vec::new(),
         }
     }
+}
+
+/// The results of a bulk enqueue, in request order.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct EnqueuedJobs {
+    /// One result per job.
+    pub jobs: Vec<EnqueuedObject>,
 }

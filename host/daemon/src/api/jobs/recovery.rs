@@ -7,7 +7,7 @@ use super::waits::has_timed_out;
 use crate::api::format::cell::cell;
 
 /// Returns a warning if a plain retry would keep a failure among the job's `steps`. `id` must be safe to print.
-pub fn kept_failure(id: &str, steps: &[StepRecord]) -> Option<String> {
+pub(crate) fn kept_failure(id: &str, steps: &[StepRecord]) -> Option<String> {
     let step = steps.iter().rfind(|step| step.has_failed() && step.is_caught)?;
     let name = cell(&step.name, 128);
     let command = retry_from(id, steps, step);

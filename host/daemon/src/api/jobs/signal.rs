@@ -1,15 +1,35 @@
-//! Sends a signal on behalf of `jobq signal` or `POST /v1/signals`, and explains why one is refused.
+//! Sends a signal on behalf of `POST /v1/signals`, and explains why one is refused.
 
 use jobq_queue::{Delivery, Id, Key, Producer, Recipient, Signal, Status, StoreError, WriteContext};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 
 use super::lookup::no_such_job;
+use super::new_job::deserialize_some;
 use crate::api::format::cell::cell;
 use crate::api::{Code, Failure};
 
+/// A signal and the job that receives it. Set either `id`, or both `type` and `key`.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewSignal {
+    /// The id of the job.
+    pub id: Option<String>,
+    /// The type of the job that holds `key`.
+    pub r#type: Option<String>,
+    /// The unique key of an unfinished job.
+    pub key: Option<String>,
+    /// The name that the handler waits for, 1 to 128 bytes.
+    pub name: String,
+    /// Any JSON value, at most 256 KiB. Defaults to `null`.
+    #[serde(default, deserialize_with = "deserialize_some")]
+    #[schemars(with = "serde_json::Value")]
+    pub value: Option<Box<RawValue>>,
+}
+
 /// A signal that the job has received.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct SentSignal {
     /// The id of the job.
     pub id: String,
@@ -21,11 +41,11 @@ pub struct SentSignal {
 
 /// Why a signal wasn't stored.
 #[derive(Debug)]
-pub struct Refusal {
+pub(crate) struct Refusal {
     /// The machine-readable `code` field of the HTTP error response, such as `job_finished`.
     pub(crate) code: &'static str,
     /// The message and the exit code.
-    pub failure: Failure,
+    pub(crate) failure: Failure,
 }
 
 /// Sends `signal` to a job.
@@ -34,7 +54,7 @@ pub struct Refusal {
 ///
 /// The outer error means that the store failed. The inner one means that there is no such job, or that it can't receive
 /// the signal.
-pub async fn send(
+pub(crate) async fn send(
     store: &dyn Producer,
     context: &WriteContext,
     recipient: Recipient,

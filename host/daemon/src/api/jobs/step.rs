@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use jobq_queue::{Job, Status, StepRecord, Timestamp, Waits};
 use schemars::JsonSchema;
-use serde::{Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::waits::{AwaitedJobs, has_timed_out};
-use crate::api::format::enums::KindOfWait;
+use crate::api::format::enums::{KindOfWait, deserialize_word};
 use crate::api::format::instant::Instant;
 
 /// A durable step, sleep or wait. Its outcome is stored, so that a later attempt doesn't repeat the work.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Step {
     /// The name that the handler gave the step, unique within the job.
     pub name: String,
@@ -28,9 +28,9 @@ pub struct Step {
     /// The number of the latest attempt that began it.
     pub attempt: u32,
     /// The fencing token of that attempt.
-    lease: i64,
+    pub lease: i64,
     /// The number of its tries.
-    attempts: u32,
+    pub attempts: u32,
     /// The number of those tries that failed. For a wait, the number of jobs that it found dead or cancelled.
     pub failures: u32,
     /// The number of those tries whose attempt ended while they were running.
@@ -38,7 +38,7 @@ pub struct Step {
     /// When the step began.
     pub begun_at: Instant,
     /// When the step finished, failed or timed out; `null` if it hasn't.
-    finished_at: Option<Instant>,
+    pub finished_at: Option<Instant>,
     /// When a sleep or a backoff ends, or a wait for a signal times out.
     pub until: Option<Instant>,
     /// The jobs that it waits for or has waited for; `null` unless it is a wait for jobs.
@@ -46,7 +46,7 @@ pub struct Step {
     /// The size of the stored value in bytes, or `null` if there is none.
     pub size_bytes: Option<u64>,
     /// The SHA-256 of the plugin file that began it.
-    digest: Option<String>,
+    pub digest: Option<String>,
 }
 
 /// The state of a [`Step`].
@@ -69,6 +69,16 @@ pub enum StepState {
 }
 
 impl StepState {
+    const ALL: [Self; 7] = [
+        Self::Running,
+        Self::Waiting,
+        Self::Finished,
+        Self::Failed,
+        Self::TimedOut,
+        Self::Interrupted,
+        Self::Abandoned,
+    ];
+
     /// Returns the value as it appears in JSON.
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -86,6 +96,12 @@ impl StepState {
 impl Serialize for StepState {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(self.as_str())
+    }
+}
+
+impl<'de> Deserialize<'de> for StepState {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserialize_word(deserializer, Self::ALL, Self::as_str)
     }
 }
 

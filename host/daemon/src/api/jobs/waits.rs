@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use jobq_queue::{AwaitedLink, Id, Inspector, SignalRecord, StepRecord, StoreError, Timestamp, WaitKind, Waits};
 use jobq_sandbox::StepLimits;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::link::JobLink;
 use crate::api::format::cell::{cell, first_line};
@@ -17,20 +17,20 @@ use crate::api::format::when;
 const NAMED: usize = 3;
 
 /// A sleep, a signal, other jobs or the next try of a step that a handler is waiting for.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Wait {
     /// What it is waiting for.
     pub kind: KindOfWait,
     /// The name of the step, which is also the name of an awaited signal.
-    pub(crate) name: String,
+    pub name: String,
     /// When the wait began.
-    since: Instant,
+    pub since: Instant,
     /// When the sleep or backoff ends, or the wait for a signal times out; `null` if there is no such time.
     pub until: Option<Instant>,
     /// How many jobs are awaited; `null` unless it is a wait for jobs.
-    total: Option<usize>,
+    pub total: Option<usize>,
     /// How many of them haven't finished; `null` unless it is a wait for jobs.
-    unfinished: Option<usize>,
+    pub unfinished: Option<usize>,
     /// Up to 100 of the unfinished jobs.
     pub jobs: Vec<JobLink>,
 }
@@ -85,7 +85,7 @@ pub struct Suspension {
     /// A backoff, if there is one. Otherwise, one of the waits that began last, because older ones have usually lost a
     /// race: the first for a signal or for jobs, or else the sleep that ends first.
     pub main: Wait,
-    others: Vec<Wait>,
+    pub(super) others: Vec<Wait>,
 }
 
 impl Suspension {
@@ -111,6 +111,10 @@ impl Suspension {
     /// Returns when the job runs again at the latest, if any wait has a deadline.
     pub fn until(&self) -> Option<Timestamp> {
         self.all().filter_map(|wait| wait.until).map(|until| until.0).min()
+    }
+
+    pub(super) fn into_waits(self) -> impl Iterator<Item = Wait> {
+        [self.main].into_iter().chain(self.others)
     }
 
     pub(crate) fn includes_sleep(&self) -> bool {
@@ -142,7 +146,7 @@ impl Suspension {
 }
 
 /// The jobs that a step waits for or has waited for, as they are now.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct AwaitedJobs {
     /// How many of them have each status, failures first. Deleted jobs aren't counted.
     pub counts: Vec<StatusCount>,
@@ -151,7 +155,7 @@ pub struct AwaitedJobs {
 }
 
 /// The number of jobs with one status.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct StatusCount {
     /// The status.
     pub status: JobStatus,
@@ -160,7 +164,7 @@ pub struct StatusCount {
 }
 
 /// A job that a step waits for or has waited for.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct AwaitedJob {
     /// The job.
     #[serde(flatten)]
@@ -181,14 +185,14 @@ impl From<&jobq_queue::AwaitedJobs> for AwaitedJobs {
 }
 
 /// A signal that a job has received.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Signal {
     /// Its name, unique within the job.
     pub name: String,
     /// The first 300 characters of its value as JSON text.
     pub preview: String,
     /// The size of the value in bytes.
-    size: u64,
+    pub size: u64,
     /// When it was sent.
     pub sent_at: Instant,
     /// The user or token that sent it, such as `ana@web-1`; `null` if it was inserted by SQL.

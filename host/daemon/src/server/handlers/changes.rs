@@ -1,5 +1,5 @@
-//! Manual changes to jobs: `PATCH` and `DELETE` of a job, retries and cancellations, of one job or of all that match a
-//! filter.
+//! Manual changes to jobs: `PATCH` and `DELETE` of a job, retries and cancellations, of one job, of several ids, or of all
+//! that match a filter.
 
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -7,27 +7,27 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::NoContent;
-use jobq_queue::{Cascade, DropSteps, Filter, JobTime, Payload, Selected, TypeSet};
-use jobq_worker::authorization::{Caller, check_ceiling};
+use jobq_queue::{Cascade, DropSteps, Filter, Id, JobTime, Payload, Status, StoreError, TypeSet};
+use jobq_worker::authorization::check_ceiling;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::value::RawValue;
 
+use crate::api::RequestError;
 use crate::api::addition::Addition;
-use crate::api::jobs::change;
-use crate::api::jobs::change::{CANCEL, Change, ChangedJob, ChangedJobs, DELETE, DryRun, RETRY, words};
+use crate::api::format::enums::JobStatus;
+use crate::api::jobs::change::{self, CANCEL, Change, ChangedJob, DELETE, RETRY};
 use crate::api::jobs::edit::EditFields;
 use crate::api::jobs::job::Job;
 use crate::api::jobs::lookup::no_such_job;
 use crate::api::jobs::new_job::deserialize_some;
-use crate::api::jobs::selection::Selection;
+use crate::api::jobs::recovery;
+use crate::api::jobs::selection::{Changed, ChangedEach, Counted, JobResult, SelectionBody};
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 use crate::server::request::body::JsonBody;
-use crate::server::request::job_filter::JobFilter;
-use crate::server::request::job_set::JobSet;
 use crate::server::request::parameters::Parameters;
 use crate::server::request::retried_jobs::{readmit_all, readmit_one};
 use crate::server::request::view::View;
@@ -47,71 +47,12 @@ pub(crate) struct RetryOptions {
     payload: Option<Box<RawValue>>,
 }
 
-impl RetryOptions {
-    fn steps(&self) -> Result<DropSteps, Problem> {
-        match (self.fresh, &self.from_step) {
-            (true, Some(_)) => Err(Problem::bad_request("`fresh` and `from_step` cannot be used together")),
-            (true, None) => Ok(DropSteps::All),
-            (false, Some(step)) => Ok(DropSteps::From(step.clone())),
-            (false, None) => Ok(DropSteps::None),
-        }
-    }
-}
-
 /// Options for cancelling a job.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct CancelOptions {
     /// Also cancel the unfinished jobs that its handler has enqueued but isn't waiting for.
     children: bool,
-}
-
-/// Selects the jobs to change.
-#[derive(Debug, Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
-#[schemars(rename = "Selection")]
-pub(crate) struct SelectionBody {
-    /// The conditions that the jobs must match.
-    filter: JobFilter,
-    /// Select every job in the operation's default states. Required if there is no filter.
-    all: bool,
-    /// Report which jobs match without changing them.
-    dry_run: bool,
-    /// The `selection` returned by a dry run. Only those jobs are changed, and only if they still match.
-    #[serde(deserialize_with = "JobSet::not_null", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "JobSet")]
-    only: Option<JobSet>,
-    /// The maximum number of jobs to change, starting with those that ended first or are due first.
-    limit: Option<usize>,
-    /// Delete the results of all steps. Only valid for a retry.
-    fresh: bool,
-    /// Also cancel the unfinished jobs that their handlers have enqueued. Only valid for a cancellation.
-    children: bool,
-}
-
-/// The result of a bulk change or of its dry run.
-#[derive(Debug, Serialize, JsonSchema)]
-#[serde(untagged)]
-pub(crate) enum Changed {
-    /// Returned if `dry_run` is set.
-    Would(Counted),
-    Done(ChangedJobs),
-}
-
-/// The jobs that a change would apply to.
-#[derive(Debug, Serialize, JsonSchema)]
-#[schemars(rename = "DryRun")]
-pub(crate) struct Counted {
-    #[serde(flatten)]
-    dry_run: DryRun,
-    /// Pass this as `only` to restrict the change to these jobs. `null` if more than 100,000 match.
-    selection: Option<JobSet>,
-}
-
-impl From<&Selected> for Changed {
-    fn from(selected: &Selected) -> Self {
-        Self::Would(Counted { dry_run: DryRun::from(selected), selection: JobSet::of(&selected.jobs) })
-    }
 }
 
 /// Edits a pending or failed job, and responds with the edited job if the client may read it.
@@ -127,7 +68,7 @@ pub(crate) async fn edit(
         let job = app.store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
         let max_attempts = fields.max_attempts.map(NonZeroU32::get);
         check_ceiling(
-            &Caller::Client(client.token()),
+            &client.caller(),
             &job.job_type,
             fields.priority,
             max_attempts,
@@ -169,7 +110,7 @@ pub(crate) async fn retry(
     JsonBody(options): JsonBody<RetryOptions>,
 ) -> Result<Json<ChangedJob>, Problem> {
     let id = View::new(&app, &client).resolve(&id).await?;
-    let steps = options.steps()?;
+    let steps = dropped_steps(options.fresh, options.from_step.as_deref())?;
     let max_payload = app.settings().queue.max_payload;
     let payload = options.payload.map(|raw| Payload::parse(raw.get().to_owned(), max_payload)).transpose();
     let payload = payload.map_err(|error| Problem::bad_request(error.to_string()))?;
@@ -179,6 +120,15 @@ pub(crate) async fn retry(
     let was = change::retry(&app.queue(context), &id, steps, payload, client.may_read()).await?;
     app.dead.forget();
     Ok(Json(ChangedJob::new(&id, was, RETRY.now)))
+}
+
+fn dropped_steps(is_fresh: bool, from_step: Option<&str>) -> Result<DropSteps, Problem> {
+    match (is_fresh, from_step) {
+        (true, Some(_)) => Err(Problem::bad_request("`fresh` and `from_step` cannot be used together")),
+        (true, None) => Ok(DropSteps::All),
+        (false, Some(step)) => Ok(DropSteps::From(step.to_owned())),
+        (false, None) => Ok(DropSteps::None),
+    }
 }
 
 /// Cancels an unfinished job.
@@ -191,7 +141,7 @@ pub(crate) async fn cancel(
 ) -> Result<Json<ChangedJob>, Problem> {
     let cascade = cascade(&client, options.children)?;
     let id = View::new(&app, &client).resolve(&id).await?;
-    let was = Change::Cancel(cascade).one(app.queue(author.to_change()), id.clone()).await?;
+    let was = change::cancel(&app.queue(author.to_change()), &id, cascade).await?;
     app.dead.forget();
     Ok(Json(ChangedJob::new(&id, was, CANCEL.now)))
 }
@@ -211,7 +161,7 @@ pub(crate) async fn retry_many(
     author: Author,
     JsonBody(body): JsonBody<SelectionBody>,
 ) -> Result<Json<Changed>, Problem> {
-    let steps = if body.fresh { DropSteps::All } else { DropSteps::None };
+    let steps = dropped_steps(body.fresh, body.from_step.as_deref())?;
     many(&app, &client, author, body, Change::Retry(steps)).await
 }
 
@@ -243,31 +193,113 @@ async fn many(
     body: SelectionBody,
     change: Change,
 ) -> Result<Json<Changed>, Problem> {
-    let operation = change.operation();
-    let is_retry = matches!(change, Change::Retry(_));
-    if body.fresh && !is_retry {
-        return Err(Problem::bad_request("`fresh` is only valid for retries"));
+    if (body.fresh || body.from_step.is_some()) && !matches!(change, Change::Retry(_)) {
+        return Err(Problem::bad_request("`fresh` and `from_step` are only valid for retries"));
     }
     if body.children && !matches!(change, Change::Cancel(_)) {
         return Err(Problem::bad_request("`children` is only valid for cancellations"));
     }
-    let hint = format!("provide a `filter`, or `\"all\": true` for every job that is {}", words(operation.default));
-    let view = View::new(app, client);
-    let filter = view.filter(&body.filter, JobTime::Latest).await?;
-    let mut filter = Selection { filter, all: body.all, limit: body.limit }.resolve(operation, &hint)?;
-    if let Some(only) = &body.only {
-        filter.among = Some(only.narrow(filter.among));
+    if body.split && !body.dry_run {
+        return Err(Problem::bad_request("`split` is only valid for dry runs"));
     }
-    let selected = view.select(&filter).await?;
-    if body.dry_run {
-        return Ok(Json(Changed::from(&selected)));
+
+    let request = ChangeRequest { app, client, author, change, is_dry_run: body.dry_run };
+    let changed = match body.checked_ids()? {
+        Some(ids) => Changed::Each(request.by_id(ids).await?),
+        None => request.by_filter(&body).await?,
+    };
+    if !body.dry_run {
+        app.dead.forget();
     }
-    let context =
-        if is_retry { author.to_add(app, client, &retry_of(client, &filter)).await? } else { author.to_change() };
-    let _rooms = if is_retry { readmit_all(app, client, &filter).await? } else { Vec::new() };
-    let sum = change.many(&app.queue(context), &selected.jobs, &filter.states, |_| ()).await?;
-    app.dead.forget();
-    Ok(Json(Changed::Done(change.object(&sum))))
+    Ok(Json(changed))
+}
+
+/// A request to change several jobs.
+struct ChangeRequest<'a> {
+    app: &'a App,
+    client: &'a Client,
+    author: Author,
+    change: Change,
+    is_dry_run: bool,
+}
+
+impl ChangeRequest<'_> {
+    async fn by_filter(&self, body: &SelectionBody) -> Result<Changed, Problem> {
+        let Self { app, client, author, change, .. } = self;
+        let view = View::new(app, client);
+        let filter = body.resolve(view.filter(&body.filter, JobTime::Latest).await?, change.operation())?;
+        let selected = view.select(&filter).await?;
+        if self.is_dry_run {
+            let hint = if selected.jobs.is_empty() { view.unknown_type(&filter, &app.settings()) } else { None };
+            return Ok(Changed::Would(Counted::new(&selected, body.split, hint)));
+        }
+
+        let is_retry = matches!(change, Change::Retry(_));
+        let context =
+            if is_retry { author.to_add(app, client, &retry_of(client, &filter)).await? } else { author.to_change() };
+        let _rooms = if is_retry { readmit_all(app, client, &filter).await? } else { Vec::new() };
+        let sum = change.many(&app.queue(context), &selected.jobs, &filter.states).await?;
+        Ok(Changed::Done((change.operation().counts)(sum)))
+    }
+
+    /// Changes the jobs with these ids. A job that is missing or in the wrong state is skipped.
+    async fn by_id(&self, typed: &[String]) -> Result<ChangedEach, Problem> {
+        let view = View::new(self.app, self.client);
+        let mut lookups = Vec::with_capacity(typed.len());
+        for typed in typed {
+            lookups.push(view.resolve(typed).await);
+        }
+        let found: Vec<Id> = lookups.iter().flatten().cloned().collect();
+        // There is one outcome for each id that was found, in the same order.
+        let mut outcomes = self.apply(&found).await?.into_iter();
+
+        let mut jobs = Vec::with_capacity(typed.len());
+        for (typed, lookup) in typed.iter().zip(lookups) {
+            let refused = |id, refusal| JobResult { id, was: None, refusal: Some(refusal), note: None };
+            jobs.push(match lookup {
+                Err(problem) => refused(typed.clone(), problem.into_refusal()?),
+                Ok(id) => match outcomes.next().ok_or(StoreError::Closed)? {
+                    Err(error) => refused(id.to_string(), Problem::from(error).into_refusal()?),
+                    Ok(was) => {
+                        let note = self.kept_failure(&id).await?;
+                        JobResult { id: id.to_string(), was: Some(JobStatus(was)), refusal: None, note }
+                    }
+                },
+            });
+        }
+        Ok(ChangedEach { jobs })
+    }
+
+    async fn apply(&self, ids: &[Id]) -> Result<Vec<Result<Status, RequestError>>, Problem> {
+        let Self { app, client, author, change, .. } = self;
+        if self.is_dry_run {
+            let mut outcomes = Vec::with_capacity(ids.len());
+            for id in ids {
+                outcomes.push(change.preview(&*app.reads, id).await);
+            }
+            return Ok(outcomes);
+        }
+
+        let mut context = author.to_change();
+        let mut rooms = Vec::new();
+        if matches!(change, Change::Retry(_)) {
+            let mut addition = Addition::default();
+            for id in ids {
+                addition.types.extend(Addition::to_job(&*app.reads, id, 0).await?.types);
+                rooms.extend(readmit_one(app, client, id).await?);
+            }
+            context = author.to_add(app, client, &addition).await?;
+        }
+        Ok(change.each(&app.queue(context), ids, client.may_read()).await?)
+    }
+
+    /// Returns a warning if a plain retry won't run one of the job's failed steps again.
+    async fn kept_failure(&self, id: &Id) -> Result<Option<String>, StoreError> {
+        if !matches!(self.change, Change::Retry(DropSteps::None)) || !self.client.may_read() {
+            return Ok(None);
+        }
+        Ok(recovery::kept_failure(&id.to_string(), &self.app.reads.steps(id).await?))
+    }
 }
 
 /// Describes a retry of the jobs that match `filter`. It adds to the types that the filter or the token names.

@@ -5,19 +5,10 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use jobq_queue::WorkerName;
-use schemars::JsonSchema;
-use serde::Serialize;
 
-use crate::api::fleet::daemons::{DaemonObject, running};
+use crate::api::fleet::daemons::{DaemonObject, Daemons, running};
 use crate::server::app::App;
 use crate::server::problem::Problem;
-
-/// The running daemons.
-#[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct Daemons {
-    /// One entry per daemon.
-    daemons: Vec<DaemonObject>,
-}
 
 pub(crate) async fn daemons(State(app): State<Arc<App>>) -> Result<Json<Daemons>, Problem> {
     let daemons = running(&*app.reads).await?;

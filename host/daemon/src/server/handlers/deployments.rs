@@ -125,7 +125,7 @@ pub(crate) async fn deploy(
 
     let outcome = store(&app, &client, &author, &job_type, &draft, &precondition, is_dry_run).await?;
     if !is_dry_run && !outcome.changes.is_empty() {
-        app.gate.changed(&job_type);
+        app.host()?.gate.changed(&job_type);
     }
     let is_new = outcome.is_new && !is_dry_run;
     let (headers, object) = result(outcome);
@@ -142,9 +142,9 @@ pub(crate) async fn restore(
     JsonBody(Restore { version }): JsonBody<Restore>,
 ) -> Result<(HeaderMap, Json<DeployResult>), Problem> {
     let job_type = deployable(&client, &name)?;
-    let draft = app.deployments.draft_of(&job_type, version).await?;
+    let draft = app.host()?.deployments.draft_of(&job_type, version).await?;
     let outcome = store(&app, &client, &author, &job_type, &draft, &precondition, false).await?;
-    app.gate.changed(&job_type);
+    app.host()?.gate.changed(&job_type);
     let (headers, object) = result(outcome);
     Ok((headers, Json(object)))
 }
@@ -158,8 +158,8 @@ pub(crate) async fn delete(
     IfMatch(precondition): IfMatch,
 ) -> Result<NoContent, Problem> {
     let job_type = deployable(&client, &name)?;
-    app.deployments.undeploy(&author.to_change(), &job_type, &precondition).await?;
-    app.gate.changed(&job_type);
+    app.host()?.deployments.undeploy(&author.to_change(), &job_type, &precondition).await?;
+    app.host()?.gate.changed(&job_type);
     Ok(NoContent)
 }
 
@@ -173,9 +173,9 @@ async fn store(
     is_dry_run: bool,
 ) -> Result<Outcome, Problem> {
     // The type's tenant may have just signed up, or changed its plan, through another daemon.
-    app.tenants().refresh().await?;
+    app.tenants()?.refresh().await?;
     let context = author.to_add(app, client, &Addition::to(job_type.as_str(), draft.code.size())).await?;
-    Ok(app.deployments.deploy(&context, job_type, draft, precondition, is_dry_run).await?)
+    Ok(app.host()?.deployments.deploy(&context, job_type, draft, precondition, is_dry_run).await?)
 }
 
 /// Returns the type that a request wants to change.

@@ -6,14 +6,13 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::header::{HeaderMap, HeaderName, HeaderValue, LOCATION};
 use jobq_config::Settings;
-use jobq_queue::{Dependency, TraceParent};
-use jobq_worker::authorization::Caller;
-use schemars::JsonSchema;
-use serde::Serialize;
+use jobq_hosting::with_deployments;
+use jobq_queue::{Dependency, NewJob, Quota, TraceParent};
 
+use crate::api::fleet::handler_state::HandlerState;
 use crate::api::format::parse;
 use crate::api::jobs::bulk::Format;
-use crate::api::jobs::new_job::{EnqueuedObject, JobFields};
+use crate::api::jobs::new_job::{EnqueuedJobs, EnqueuedObject, JobFields};
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
@@ -30,18 +29,11 @@ use crate::server::response::Created;
 const MAX_BULK: usize = 64 << 20;
 
 /// The hint in the error for a job type that has no handler.
-const FORCE: &str = "the parameter `force=true` enqueues it anyway";
+const FORCE: &str = "`--force` (`force=true` over HTTP) enqueues it anyway";
 
 /// The header that tells a client that its `Idempotency-Key` was used before, and that it is getting the original
 /// response again.
 const REPLAYED: HeaderName = HeaderName::from_static("idempotency-replayed");
-
-/// The results of a bulk enqueue, in request order.
-#[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct EnqueuedJobs {
-    /// One result per job.
-    jobs: Vec<EnqueuedObject>,
-}
 
 /// Enqueues one job. The status is 201 if the job was added, and 200 if another job already holds its unique key.
 pub(crate) async fn add(
@@ -53,12 +45,18 @@ pub(crate) async fn add(
 ) -> Result<(HeaderMap, Created<EnqueuedObject>), Problem> {
     let force = parameters.flag("force")?;
     let lock_timeout = parameters.parsed("lock_timeout", parse::duration)?;
+    let wants_notes = parameters.flag("notes")?;
     parameters.end()?;
+
     let key = idempotency::key_of(&body.headers, &body.bytes, &client)?;
     let jobs = admit_one(&app, &client, force, &body).await;
+    let notes = match &jobs {
+        Ok(admitted) if wants_notes && client.may_read() => notes(&admitted.jobs, &app, &client).await?,
+        _ => Vec::new(),
+    };
     let (results, is_replay) = idempotency::enqueue(&app, &author, key, jobs, lock_timeout).await?;
     let Some(result) = results.first() else { return Err(Problem::unavailable("the queue returned no result", 1)) };
-    let object = EnqueuedObject::from(result);
+    let object = EnqueuedObject { notes, ..EnqueuedObject::from(result) };
     let location = HeaderValue::from_str(&format!("/v1/jobs/{}", object.id));
     let mut headers = replay_headers(is_replay);
     if let Ok(location) = location {
@@ -71,7 +69,7 @@ async fn admit_one(app: &App, client: &Client, force: bool, body: &RawBody<JobFi
     let fields = JobFields::parse(body.json()?)
         .map_err(|error| Problem::bad_request(format!("invalid request body: {error}")))?;
     let settings = app.settings();
-    let caller = Caller::Client(client.token());
+    let caller = client.caller();
     caller.check_type(&fields.r#type, &settings.worker.job_types)?;
     let mut job = fields.job(fields.payload(), &settings)?;
     if let Some((_, failure)) = refused_types(&[&job.job_type], on_unknown(force), client, app).await?.pop_first() {
@@ -83,6 +81,21 @@ async fn admit_one(app: &App, client: &Client, force: bool, body: &RawBody<JobFi
     }
     job.trace_parent = job.trace_parent.or_else(|| trace_of(&body.headers));
     admit(app, &caller, vec![job]).await
+}
+
+/// Returns what may surprise the client about how `jobs` will run.
+async fn notes(jobs: &[NewJob], app: &App, client: &Client) -> Result<Vec<String>, Problem> {
+    let settings = app.settings();
+    let mut notes = Vec::new();
+    for NewJob { job_type, group, .. } in jobs {
+        let name = job_type.as_str();
+        let job_types = with_deployments(&*app.reads, [name].into(), &settings).await?;
+        if group.is_none() && job_types.resolve(name).options.queue_limits.per_group != Quota::default() {
+            notes.push(format!("the `per_group` limits of `{name}` don't apply, because the job has no group"));
+        }
+        notes.extend(HandlerState::new(name, View::new(app, client).daemons().await?, &settings).older_version());
+    }
+    Ok(notes)
 }
 
 /// Enqueues many jobs in one transaction.
@@ -118,7 +131,7 @@ async fn admit_many(
 ) -> Result<Admitted, Problem> {
     let form = require_type(&body.headers, &["application/x-ndjson", "application/json"])?;
     let format = if form == "application/json" { Format::Array } else { Format::Lines };
-    let caller = Caller::Client(client.token());
+    let caller = client.caller();
     let batch = Batch { body: body.bytes, format, caller: caller.clone() };
     let mut jobs = batch.parse(on_unknown(force), client, app).await?;
     let trace = trace_of(&body.headers);

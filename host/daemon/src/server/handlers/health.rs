@@ -32,6 +32,7 @@ async fn obstacle(app: &App) -> Option<&'static str> {
     if app.stopping.is_cancelled() {
         return Some("the daemon is stopping");
     }
+    let Some(host) = &app.host else { return Some("no daemon is running") };
     let reports = async {
         app.store.health().await?;
         app.reads.daemons().await
@@ -40,10 +41,10 @@ async fn obstacle(app: &App) -> Option<&'static str> {
         Ok(reports) => reports,
         Err(error) => return Some(describe(&error)),
     };
-    if app.health.failure().is_some() {
+    if host.health.failure().is_some() {
         return Some("the daemon's claims or writes are failing; see its log");
     }
-    let Some(own) = reports.into_iter().find(|daemon| daemon.worker == app.worker) else {
+    let Some(own) = reports.into_iter().find(|daemon| daemon.worker == host.worker) else {
         return Some("the daemon is starting");
     };
     if own.paused_at.is_some() {
@@ -52,7 +53,7 @@ async fn obstacle(app: &App) -> Option<&'static str> {
     if app.reads.now().since(own.seen_at) >= Daemon::SILENT {
         return Some("the daemon has not written to the database recently");
     }
-    *app.startup.borrow()
+    *host.startup.borrow()
 }
 
 const fn describe(error: &StoreError) -> &'static str {

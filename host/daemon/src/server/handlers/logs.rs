@@ -1,18 +1,16 @@
 //! `GET /v1/jobs/{id}/logs`: a job's log.
 
+use std::num::ParseIntError;
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use axum::http::HeaderMap;
 use axum::http::request::Parts;
 use jobq_queue::{Id, LogCursor, Store, StoreError};
-use schemars::JsonSchema;
-use serde::Serialize;
 use serde_json::{Map, Value};
 
-use super::events;
-use super::events::wants_events;
-use crate::api::jobs::job::LogLine;
+use super::events::{self, wants_events};
+use crate::api::jobs::job::{LogLine, Logs};
 use crate::server::app::App;
 use crate::server::limits::capacity::Lane;
 use crate::server::paged::{LaterPages, Paged};
@@ -22,17 +20,8 @@ use crate::server::request::parameters::Parameters;
 use crate::server::request::view::View;
 use crate::server::response::JsonOrEvents;
 
-/// The maximum number of log lines in a JSON response.
+/// A JSON response ends with the page of the store that reaches this many lines.
 const MAX_LINES: usize = 10_000;
-
-/// A page of a job's log.
-#[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct Logs {
-    /// Up to 10,000 lines, oldest first.
-    lines: Vec<LogLine>,
-    /// The `after` value for the next request.
-    next: usize,
-}
 
 /// Returns a job's log.
 ///
@@ -44,16 +33,16 @@ pub(crate) async fn logs(
     mut parameters: Parameters,
     headers: HeaderMap,
 ) -> Result<JsonOrEvents<Logs>, Problem> {
-    let after = parameters.parsed("after", str::parse::<usize>)?.unwrap_or(0);
+    let after = parameters.parsed("after", parse_cursor)?.unwrap_or_default();
     parameters.end()?;
     let id = View::new(&app, &client).resolve(&id).await?;
     if wants_events(&headers) {
         return Ok(JsonOrEvents::Events(events::log(app, id)));
     }
 
-    let mut pages = LogPages { id, cursor: LogCursor::Skip(after), has_more: true, skipped: after, read: 0 };
+    let mut pages = LogPages { id, cursor: after, has_more: true, read: 0 };
     let lines = pages.next(&*app.reads).await?;
-    let logs = Logs { lines, next: pages.next_after() };
+    let logs = Logs { lines, next: format_cursor(pages.cursor), more: pages.has_more };
     Ok(JsonOrEvents::Json(Paged::new(logs, pages, &app.reads)))
 }
 
@@ -68,16 +57,21 @@ struct LogPages {
     cursor: LogCursor,
     /// Whether the store has lines after `cursor`.
     has_more: bool,
-    /// The number of lines that the request skips.
-    skipped: usize,
     /// The number of lines read so far.
     read: usize,
 }
 
-impl LogPages {
-    /// Returns the `after` value of a request that continues after the lines read so far.
-    const fn next_after(&self) -> usize {
-        self.skipped + self.read
+fn format_cursor(cursor: LogCursor) -> String {
+    match cursor {
+        LogCursor::Skip(lines) => lines.to_string(),
+        LogCursor::After { lease, line } => format!("{lease}.{line}"),
+    }
+}
+
+fn parse_cursor(text: &str) -> Result<LogCursor, ParseIntError> {
+    match text.split_once('.') {
+        Some((lease, line)) => Ok(LogCursor::After { lease: lease.parse()?, line: line.parse()? }),
+        None => Ok(LogCursor::Skip(text.parse()?)),
     }
 }
 
@@ -92,7 +86,7 @@ impl LaterPages for LogPages {
 
     async fn next(&mut self, store: &dyn Store) -> Result<Vec<LogLine>, StoreError> {
         let page = store.logs(&self.id, self.cursor).await?;
-        let lines: Vec<LogLine> = page.lines.iter().take(MAX_LINES - self.read).map(LogLine::from).collect();
+        let lines: Vec<LogLine> = page.lines.iter().map(LogLine::from).collect();
         self.cursor = page.next;
         self.has_more = page.has_more;
         self.read += lines.len();
@@ -100,6 +94,9 @@ impl LaterPages for LogPages {
     }
 
     fn closing_fields(&self) -> Map<String, Value> {
-        Map::from_iter([("next".to_owned(), self.next_after().into())])
+        Map::from_iter([
+            ("next".to_owned(), format_cursor(self.cursor).into()),
+            ("more".to_owned(), self.has_more.into()),
+        ])
     }
 }

@@ -12,8 +12,8 @@ use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderName, StatusCode};
 use jobq_queue::{
-    Activities, Activity, Daemon, Histogram, Outcome, Overview, Status, Storage, StoreError, TypeOverview, TypePattern,
-    TypeStates, WriteTimes,
+    Activities, Activity, Daemon, Histogram, Outcome, Overview, Status, Storage, TypeOverview, TypePattern, TypeStates,
+    WriteTimes,
 };
 use jobq_sandbox::Discard;
 use jobq_sandbox::plugins::LoadResult;
@@ -47,7 +47,7 @@ struct Facts {
 }
 
 impl Facts {
-    async fn read(app: &App) -> Result<Self, StoreError> {
+    async fn read(app: &App) -> Result<Self, Problem> {
         let reads = &app.reads;
         let deployed = reads.deployed_types(TypePattern::any()).await?;
         let mut facts = Self {
@@ -56,12 +56,12 @@ impl Facts {
             states: reads.types().await?,
             daemons: daemons::running(&**reads).await?,
             deployed: deployed.iter().map(|version| version.job_type.to_string()).collect(),
-            loads: app.plugins.loads(),
-            discards: app.deployments.sandbox().discards(),
+            loads: app.host()?.plugins.loads(),
+            discards: app.host()?.deployments.sandbox().discards(),
             // Use the store that writes, because only it has write statistics.
             storage: app.store.storage().await?,
-            is_failing: app.health.failure().is_some(),
-            store_errors: app.health.errors(),
+            is_failing: app.host()?.health.failure().is_some(),
+            store_errors: app.host()?.health.errors(),
         };
         facts.limit_labels();
         Ok(facts)

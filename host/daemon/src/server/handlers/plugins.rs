@@ -9,80 +9,14 @@ use jobq_config::Settings;
 use jobq_hosting::with_deployments;
 use jobq_queue::{JobType, TypePattern, VersionRecord};
 use jobq_worker::JobTypeOptions;
-use schemars::JsonSchema;
-use serde::Serialize;
 
-use crate::api::fleet::daemons::report_name;
-use crate::api::fleet::plugins::{PluginFacts, PluginObject};
+use crate::api::fleet::daemons::{mixed_versions, report_name};
+use crate::api::fleet::plugins::{Grants, Limits, Plugin, PluginFacts, PluginObject, Plugins, Version, caveat};
 use crate::api::format::instant::{Instant, millis};
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::parameters::Parameters;
-
-/// The plugins of all daemons.
-#[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct Plugins {
-    /// One entry per job type and daemon.
-    plugins: Vec<Plugin>,
-}
-
-/// A job type's plugin in one daemon. Its grants and limits come from the settings of the daemon that responds.
-/// For a pattern, they are those of its ceiling, unless the request names a type.
-#[derive(Debug, Serialize, JsonSchema)]
-struct Plugin {
-    #[serde(flatten)]
-    object: PluginObject,
-    /// The resources that it may access.
-    grants: Grants,
-    /// The limits that apply to its jobs.
-    limits: Limits,
-    /// Its latest versions, newest first.
-    versions: Vec<Version>,
-}
-
-/// The resources that a plugin may access.
-#[derive(Debug, Serialize, JsonSchema)]
-struct Grants {
-    /// The origins that it may send requests to.
-    http: Vec<String>,
-    /// The hosts and ports that it may open TCP connections to.
-    tcp: Vec<String>,
-    /// Its directories, as the handler sees them. Those that it can't write to end in `(read-only)`.
-    dirs: Vec<String>,
-    /// The names of its environment variables.
-    env: Vec<String>,
-    /// The names of its secrets.
-    secrets: Vec<String>,
-    /// The job types that it may enqueue.
-    enqueue: Vec<String>,
-    /// The types of parent jobs whose results it may read.
-    read_results: Vec<String>,
-}
-
-/// The resource limits of an attempt, and the maximum number of attempts.
-#[derive(Debug, Serialize, JsonSchema)]
-struct Limits {
-    /// The timeout for each attempt.
-    timeout_ms: u64,
-    /// The fuel limit; `null` if it is unlimited.
-    fuel: Option<u64>,
-    /// The memory limit for each attempt.
-    memory_bytes: usize,
-    /// The maximum number of attempts per job.
-    max_attempts: u32,
-    /// The maximum number of concurrent attempts per daemon; `null` if the type gets the default share of the slots.
-    concurrency: Option<u32>,
-}
-
-/// A version of a plugin.
-#[derive(Debug, Serialize, JsonSchema)]
-struct Version {
-    /// The SHA-256 of the plugin file.
-    digest: String,
-    /// When it last went into service.
-    since: Instant,
-}
 
 /// Lists the plugins of every running daemon, for the job types that the client's token covers.
 ///
@@ -97,10 +31,14 @@ pub(crate) async fn plugins(
     parameters.end()?;
     let named = named.as_ref().map(JobType::as_str);
 
-    let facts = PluginFacts::read(&*app.reads).await?;
+    let mut facts = PluginFacts::read(&*app.reads).await?;
     let records = app.reads.versions().await?;
     let settings = app.settings();
     let mut visible = PluginObject::all(&facts);
+    let is_hypothetical = visible.is_empty() && !client.is_limited();
+    if is_hypothetical {
+        visible = PluginObject::without_daemon(&facts.states, &settings);
+    }
     visible.retain(|object| client.covers(named.unwrap_or(&object.r#type)));
     if let Some(name) = named {
         let reported = report_name(&settings.resolve(name), &facts.daemons);
@@ -115,7 +53,12 @@ pub(crate) async fn plugins(
         let grants = grants(name, options, &settings);
         Plugin { grants, limits: limits(options), versions: versions(&object.r#type, &records), object }
     };
-    Ok(Json(Plugins { plugins: visible.into_iter().map(plugin).collect() }))
+    client.hide_other_types(&mut facts.daemons);
+    Ok(Json(Plugins {
+        plugins: visible.into_iter().map(plugin).collect(),
+        caveat: if is_hypothetical { Some(caveat(&facts.daemons)) } else { None },
+        warnings: mixed_versions(&facts.daemons, app.reads.now()),
+    }))
 }
 
 fn grants(job_type: &str, options: &JobTypeOptions, settings: &Settings) -> Grants {

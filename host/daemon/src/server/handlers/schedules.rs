@@ -6,15 +6,13 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::NoContent;
 use jobq_queue::{JobType, Schedule};
-use schemars::JsonSchema;
-use serde::Serialize;
 
 use crate::api::addition::Addition;
 use crate::api::fleet::daemons;
 use crate::api::jobs::link::JobLink;
 use crate::api::jobs::new_job::EnqueuedObject;
 use crate::api::new_schedule::{self, ScheduleFields};
-use crate::api::schedules::{ScheduleObject, find, run_now};
+use crate::api::schedules::{ScheduleObject, ScheduleRow, Schedules, find, run_now};
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
@@ -29,22 +27,6 @@ const RECENT: usize = 5;
 /// How many schedules are listed with their recent jobs, which takes a query for each.
 const WITH_RECENT: usize = 200;
 
-/// The schedules, sorted by name.
-#[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct Schedules {
-    /// One entry per schedule.
-    schedules: Vec<ScheduleRow>,
-}
-
-/// A schedule and its recent jobs.
-#[derive(Debug, Serialize, JsonSchema)]
-struct ScheduleRow {
-    #[serde(flatten)]
-    object: ScheduleObject,
-    /// Its five most recent jobs, newest first. Empty after the first 200 schedules.
-    recent: Vec<JobLink>,
-}
-
 /// Lists the schedules and their next occurrences, sorted by name.
 pub(crate) async fn schedules(
     State(app): State<Arc<App>>,
@@ -55,6 +37,11 @@ pub(crate) async fn schedules(
     parameters.end()?;
     let jobq_queue::Schedules { now, all } = app.reads.schedules().await?;
     let running = daemons::running(&*app.reads).await?;
+    let settings = app.settings();
+    let written = settings.worker.schedules.iter().flatten().filter(|spec| selected.contains(&spec.job_type));
+    let is_stored = |name: &String| all.iter().any(|schedule| schedule.spec.name == *name);
+    let not_stored = written.map(|spec| spec.name.clone()).filter(|name| !is_stored(name)).collect();
+
     let mut schedules = Vec::new();
     for schedule in all {
         if !selected.contains(&schedule.spec.job_type) {
@@ -66,7 +53,7 @@ pub(crate) async fn schedules(
         }
         schedules.push(ScheduleRow { object: ScheduleObject::among(&running, schedule, now), recent });
     }
-    Ok(Json(Schedules { schedules }))
+    Ok(Json(Schedules { schedules, not_stored }))
 }
 
 /// Adds or replaces a schedule. A token that is limited to some types must cover the schedule's name too, so that it
@@ -87,7 +74,7 @@ pub(crate) async fn put(
     let spec = fields.spec(&name, &settings)?;
     let context = author.to_add(&app, &client, &Addition::of_schedule(&spec)).await?;
     let job_type = JobType::parse(&spec.job_type).map_err(|error| Problem::bad_request(error.to_string()))?;
-    if !app.gate.is_known(&job_type).await? {
+    if !app.is_known(&job_type).await? {
         return Err(
             Problem::not_found(format!("`{job_type}` has no handler")).hint("check its name, or deploy it first")
         );
@@ -129,7 +116,7 @@ pub(crate) async fn run(
     require_visible(&app, &client, &name).await?;
     let schedule = find(&*app.store, &name, &app.settings()).await?;
     let context = author.to_add(&app, &client, &Addition::of_schedule(&schedule.spec)).await?;
-    let _room = app.gate.reserve(&schedule.spec.job_type, 1).await?;
+    let _room = app.reserve(&schedule.spec.job_type, 1).await?;
     let result = run_now(&*app.store, &context, &name, &app.settings()).await?;
     Ok(Json(EnqueuedObject::from(&result)))
 }

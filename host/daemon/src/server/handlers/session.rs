@@ -5,26 +5,12 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use jobq_config::Role;
-use schemars::JsonSchema;
-use serde::Serialize;
 
 use crate::api::format::instant::Instant;
+use crate::api::token::Session;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
-
-/// The caller's identity and permissions.
-#[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct Session {
-    /// The name of the token; `null` if the daemon has no tokens.
-    token: Option<String>,
-    /// Any of `read`, `enqueue`, `signal`, `work`, `deploy` and `operate`.
-    roles: Vec<&'static str>,
-    /// The job types and patterns that the roles apply to; `null` for all types.
-    types: Option<Vec<String>>,
-    /// The current time, by the database's clock.
-    now: Instant,
-}
 
 /// Describes the caller. Any valid token may ask, whatever its roles.
 pub(crate) async fn session(State(app): State<Arc<App>>, client: Client) -> Result<Json<Session>, Problem> {
@@ -35,7 +21,7 @@ pub(crate) async fn session(State(app): State<Arc<App>>, client: Client) -> Resu
     let mut roles = Vec::new();
     for &(word, role) in Role::WORDS.iter() {
         if client.check(role).is_ok() {
-            roles.push(word);
+            roles.push(word.to_owned());
         }
     }
     Ok(Json(Session {

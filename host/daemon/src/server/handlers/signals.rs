@@ -5,38 +5,17 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use jobq_queue::{InvalidSignal, JobType, Key, Recipient, Signal};
-use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::value::RawValue;
 
 use super::work::json_text;
 use crate::api::addition::Addition;
-use crate::api::jobs::new_job::{deserialize_some, usage};
-use crate::api::jobs::signal::{self, SentSignal};
+use crate::api::jobs::new_job::usage;
+use crate::api::jobs::signal::{self, NewSignal, SentSignal};
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 use crate::server::request::body::JsonBody;
 use crate::server::request::view::View;
-
-/// A signal and the job that receives it. Set either `id`, or both `type` and `key`.
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct NewSignal {
-    /// The id of the job.
-    id: Option<String>,
-    /// The type of the job that holds `key`.
-    r#type: Option<String>,
-    /// The unique key of an unfinished job.
-    key: Option<String>,
-    /// The name that the handler waits for, 1 to 128 bytes.
-    name: String,
-    /// Any JSON value, at most 256 KiB. Defaults to `null`.
-    #[serde(default, deserialize_with = "deserialize_some")]
-    #[schemars(with = "serde_json::Value")]
-    value: Option<Box<RawValue>>,
-}
 
 /// Sends a signal to a job. Writing through the worker pool's own store wakes the pool, so a job that was waiting for
 /// the signal resumes without delay.

@@ -4,29 +4,19 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use schemars::JsonSchema;
-use serde::Serialize;
+use bytesize::ByteSize;
+use jobq_queue::StoreError;
 
-use super::recent::Rates;
-use crate::api::fleet::daemons;
+use crate::api::fleet::{daemons, settings};
 use crate::api::format::instant::Instant;
-use crate::api::status::StatusObject;
+use crate::api::recent::{Minute, Rates};
+use crate::api::status::{QueueStatus, StatusObject};
 use crate::server::app::App;
 use crate::server::problem::Problem;
 
-/// The state of the queue.
-#[derive(Debug, Serialize, JsonSchema)]
-#[schemars(rename = "Status")]
-pub(crate) struct QueueStatus {
-    #[serde(flatten)]
-    status: StatusObject,
-    /// When the oldest due job of any type became due; `null` if no job is due.
-    oldest_due: Option<Instant>,
-    /// The version of jobq.
-    version: &'static str,
-    /// The recent throughput of the queue.
-    rates: Rates,
-}
+/// There is a warning if the database's disk has fewer free bytes than this, because the write-ahead log alone may use
+/// them up.
+const LOW_DISK_SPACE: u64 = 64 << 20;
 
 /// Returns the job counts, pauses and running daemons.
 ///
@@ -35,11 +25,32 @@ pub(crate) async fn status(State(app): State<Arc<App>>) -> Result<Json<QueueStat
     let overview = app.overview().await?;
     let running = daemons::running(&*app.reads).await?;
     let states = app.reads.types().await?;
-    let oldest_due = overview.types.iter().filter_map(|found| found.oldest_due).min();
+    let activities = app.reads.activity(Rates::READ).await?;
+    let now = app.reads.now();
+
+    let mut warnings = settings::notes(&running, None);
+    warnings.extend(daemons::mixed_versions(&running, now));
+    warnings.extend(low_disk_space(&app).await?);
+    let (last_minute, last_minute_by_type) = Minute::of(&activities);
     Ok(Json(QueueStatus {
-        status: StatusObject::new(&overview, &running, &states, &app.settings(), app.reads.now()),
-        oldest_due: oldest_due.map(Instant),
-        version: env!("CARGO_PKG_VERSION"),
-        rates: Rates::new(&app.reads.activity(Rates::READ).await?),
+        status: StatusObject::new(&overview, &running, &states, &app.settings(), now),
+        oldest_due: overview.types.iter().filter_map(|found| found.oldest_due).min().map(Instant),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        rates: Rates::new(&activities),
+        last_minute,
+        last_minute_by_type,
+        warnings,
     }))
+}
+
+/// Returns a warning if the disk of a SQLite database is full or nearly full.
+async fn low_disk_space(app: &App) -> Result<Option<String>, StoreError> {
+    let settings = app.settings();
+    let Some(database) = settings.queue.database.file() else { return Ok(None) };
+    let Some(free) = app.reads.storage().await?.free.filter(|free| *free < LOW_DISK_SPACE) else { return Ok(None) };
+    let free = ByteSize::b(free);
+    let database = database.display();
+    Ok(Some(format!(
+        "the disk of `{database}` has {free} left: without space, no job can be enqueued, run or recorded"
+    )))
 }

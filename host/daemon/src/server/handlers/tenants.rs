@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::NoContent;
-use jobq_hosting::TenantError;
+use jobq_hosting::{TenantAdmin, TenantError};
 use jobq_queue::{NewTenant, Tenant, TenantName, TenantUpdate};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -73,10 +73,11 @@ pub(crate) async fn list(
     let limit = parameters.page_size(MAX_PAGE_SIZE)?.unwrap_or(DEFAULT_PAGE_SIZE);
     parameters.end()?;
 
-    app.tenants().refresh().await?;
+    app.tenants()?.refresh().await?;
     let found = app.settings().worker.job_types.tenants.page(&cursor, limit + 1);
     let next = if found.len() > limit { Some(found[limit - 1].name.to_string()) } else { None };
-    let tenants = found.iter().take(limit).map(|tenant| describe(&app, tenant, None)).collect();
+    let admin = app.tenants()?;
+    let tenants = found.iter().take(limit).map(|tenant| describe(&admin, tenant, None)).collect();
     Ok(Json(TenantPage { tenants, next }))
 }
 
@@ -87,8 +88,8 @@ pub(crate) async fn one(
     Path(name): Path<String>,
 ) -> Result<Json<TenantObject>, Problem> {
     let name = parse_name(&client, &name)?;
-    let tenant = app.tenants().find(&name).await?.ok_or(TenantError::NotFound(name))?;
-    Ok(Json(describe(&app, &tenant, None)))
+    let tenant = app.tenants()?.find(&name).await?.ok_or(TenantError::NotFound(name))?;
+    Ok(Json(describe(&app.tenants()?, &tenant, None)))
 }
 
 /// Creates or changes a tenant. The status is 201 if it is new.
@@ -102,16 +103,16 @@ pub(crate) async fn put(
     if let Some(plan) = plan.clone() {
         let (token, digest) = token::generate()?;
         let new = NewTenant { name: name.clone(), plan, token: digest, is_suspended: suspended.unwrap_or(false) };
-        if let Some(tenant) = app.tenants().sign_up(new).await? {
-            return Ok(Created { is_new: true, object: describe(&app, &tenant, Some(token)) });
+        if let Some(tenant) = app.tenants()?.sign_up(new).await? {
+            return Ok(Created { is_new: true, object: describe(&app.tenants()?, &tenant, Some(token)) });
         }
     }
 
     let change = TenantUpdate { plan, is_suspended: suspended, ..TenantUpdate::default() };
-    let tenant = app.tenants().change(&name, change).await?;
+    let tenant = app.tenants()?.change(&name, change).await?;
     let state = if tenant.is_suspended { "suspended" } else { "active" };
     tracing::info!("the tenant `{name}` is {state}, with the plan `{}`", tenant.plan);
-    Ok(Created { is_new: false, object: describe(&app, &tenant, None) })
+    Ok(Created { is_new: false, object: describe(&app.tenants()?, &tenant, None) })
 }
 
 /// Replaces a tenant's token.
@@ -122,9 +123,9 @@ pub(crate) async fn rotate_token(
 ) -> Result<Json<TenantObject>, Problem> {
     let name = parse_name(&client, &name)?;
     let (token, digest) = token::generate()?;
-    let tenant = app.tenants().change(&name, TenantUpdate { token: Some(digest), ..TenantUpdate::default() }).await?;
+    let tenant = app.tenants()?.change(&name, TenantUpdate { token: Some(digest), ..TenantUpdate::default() }).await?;
     tracing::info!("the tenant `{name}` has a new token");
-    Ok(Json(describe(&app, &tenant, Some(token))))
+    Ok(Json(describe(&app.tenants()?, &tenant, Some(token))))
 }
 
 /// Erases a tenant, and responds once nothing but its usage is left.
@@ -134,17 +135,17 @@ pub(crate) async fn erase(
     Path(name): Path<String>,
 ) -> Result<NoContent, Problem> {
     let name = parse_name(&client, &name)?;
-    app.tenants().erase(&name).await?;
+    app.tenants()?.erase(&name).await?;
     Ok(NoContent)
 }
 
-fn describe(app: &App, tenant: &Tenant, token: Option<String>) -> TenantObject {
+fn describe(admin: &TenantAdmin<'_>, tenant: &Tenant, token: Option<String>) -> TenantObject {
     TenantObject {
         name: tenant.name.to_string(),
         plan: tenant.plan.clone(),
         suspended: tenant.is_suspended,
         erasing: tenant.is_erasing,
-        problem: app.tenants().problem(tenant),
+        problem: admin.problem(tenant),
         created_at: Instant(tenant.created_at),
         token,
     }

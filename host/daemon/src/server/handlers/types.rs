@@ -1,48 +1,27 @@
 //! `/v1/types`: the job types, how close they come to their limits, and their pauses.
 
-use crate::server::request::parameters::Parameters;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, State};
 use jobq_queue::{JobType, PauseScope};
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 
-use super::recent::Recent;
 use crate::api::fleet::limits::LimitReport;
-use crate::api::fleet::pauses::{PauseObject, check_reason, require_known_to_pause};
-use crate::api::fleet::types::{TypeFacts, TypeObject};
+use crate::api::fleet::pauses::{PauseObject, PauseOptions, Resumed, check_reason, require_known_to_pause};
+use crate::api::fleet::types::{TypeFacts, TypeObject, TypeRow, Types};
 use crate::api::format::parse::MAX_DELAY;
+use crate::api::recent::Recent;
+use crate::api::{Code, Failure};
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 use crate::server::request::body::JsonBody;
+use crate::server::request::parameters::Parameters;
 
 /// The most deployed types without jobs in one response, which keeps the dashboard usable if there are thousands.
 const MAX_IDLE: usize = 200;
-
-/// The job types, sorted by name.
-#[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct Types {
-    /// One entry per job type.
-    types: Vec<TypeRow>,
-    /// The number of deployed types that are left out because they are idle. `/v1/deployments` lists them all.
-    omitted: usize,
-}
-
-/// A job type with its job counts, limits and recent statistics.
-#[derive(Debug, Serialize, JsonSchema)]
-struct TypeRow {
-    #[serde(flatten)]
-    object: TypeObject,
-    #[serde(flatten)]
-    recent: Recent,
-    /// The pause that applies to this type, either its own or a pause of all types; `null` if there is none.
-    pause: Option<PauseObject>,
-}
 
 /// Lists the types that have jobs or are served, sorted by name.
 pub(crate) async fn types(
@@ -93,16 +72,6 @@ fn has_jobs(object: &TypeObject) -> bool {
     object.pending + object.running + object.failed + object.dead > 0
 }
 
-/// Options for pausing a job type.
-#[derive(Debug, Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
-pub(crate) struct PauseOptions {
-    /// The reason for the pause, shown to anyone who inspects the queue.
-    reason: Option<String>,
-    /// Resume automatically after this many milliseconds.
-    for_ms: Option<u64>,
-}
-
 /// Pauses a job type.
 ///
 /// Running attempts finish as usual, and jobs can still be enqueued. The pause applies to every daemon and survives
@@ -116,7 +85,7 @@ pub(crate) async fn pause(
 ) -> Result<Json<PauseObject>, Problem> {
     let scope = scope(&client, &job_type)?;
     if let PauseScope::Type(job_type) = &scope
-        && !app.gate.is_known(job_type).await?
+        && !app.is_known(job_type).await?
     {
         require_known_to_pause(job_type, client.types(), &app.settings(), &*app.reads).await?;
     }
@@ -136,12 +105,25 @@ pub(crate) async fn resume(
     client: Client,
     Path(job_type): Path<String>,
     author: Author,
-) -> Result<Json<PauseObject>, Problem> {
+) -> Result<Json<Resumed>, Problem> {
     let scope = scope(&client, &job_type)?;
-    match app.store.resume(&author.to_change(), scope.clone()).await? {
-        Some(pause) => Ok(Json(PauseObject::of(&scope, &pause))),
-        None => Err(Problem::not_found(format!("there is no pause for {scope}"))),
-    }
+    let ended = app.store.resume(&author.to_change(), scope.clone()).await?;
+    let all_paused = app.store.types().await?.all.is_some();
+    let pause = ended.ok_or_else(|| not_paused(&scope, all_paused))?;
+    Ok(Json(Resumed { pause: PauseObject::of(&scope, &pause), all_paused }))
+}
+
+fn not_paused(scope: &PauseScope, are_all_paused: bool) -> Failure {
+    let message = match scope {
+        PauseScope::AllTypes => "the queue as a whole is not paused".to_owned(),
+        PauseScope::Type(_) => format!("{scope} is not paused"),
+    };
+    let hint = if are_all_paused {
+        "the whole queue is paused; run `jobq resume --all`"
+    } else {
+        "`jobq status` shows what is paused"
+    };
+    Failure::new(Code::Conflict, message).hint(hint)
 }
 
 fn scope(client: &Client, job_type: &str) -> Result<PauseScope, Problem> {

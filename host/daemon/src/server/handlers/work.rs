@@ -152,13 +152,14 @@ pub(crate) async fn claim(
     if app.stopping.is_cancelled() {
         return Err(Problem::unavailable("this daemon is stopping and accepts no claims", 1));
     }
-    if app.external.is_paused() {
+    let external = &app.host()?.external;
+    if external.is_paused() {
         return Err(Problem::unavailable("this daemon is paused and accepts no claims", 5));
     }
     let jobs = tokio::select! {
-        claimed = app.external.claim(&wanted, app.notifier.listen()) => claimed?,
+        claimed = external.claim(&wanted, app.notifier.listen()) => claimed?,
         () = app.stopping.cancelled() => Vec::new(),
-        () = app.external.wait_until_paused() => Vec::new(),
+        () = external.wait_until_paused() => Vec::new(),
     };
     let mut jobs: Vec<WorkJob> = jobs.into_iter().map(WorkJob::new).collect();
     let kept = fitting(jobs.iter().map(|job| job.payload.len()), KEPT_PAYLOADS);
@@ -310,7 +311,7 @@ pub(crate) async fn renew(
     }
     let leases = WorkLease::authorize_each(leases, &app, &client).await?;
     let mut held: Vec<_> = leases.iter().flatten().cloned().collect();
-    let over = app.external.renew(held.clone()).await?;
+    let over = app.host()?.external.renew(held.clone()).await?;
     held.retain(|lease| !over.iter().any(|(ended, _)| ended == lease));
 
     let mut ended = Vec::new();
@@ -374,7 +375,7 @@ pub(crate) async fn log(
 ) -> Result<NoContent, Problem> {
     let lines = lines.into_iter().map(|line| (line.level.as_str(), line.message)).collect();
     let lease = lease.authorize(&app, &client).await?;
-    to_response(app.external.progress(&author.to_change(), lease, lines, None).await?)
+    to_response(app.host()?.external.progress(&author.to_change(), lease, lines, None).await?)
 }
 
 /// A progress report for an attempt.
@@ -403,7 +404,7 @@ pub(crate) async fn progress(
     let mut message = message.unwrap_or_default();
     message.truncate(message.floor_char_boundary(MAX_MESSAGE));
     let lease = lease.authorize(&app, &client).await?;
-    to_response(app.external.progress(&author.to_change(), lease, Vec::new(), Some((percent, message))).await?)
+    to_response(app.host()?.external.progress(&author.to_change(), lease, Vec::new(), Some((percent, message))).await?)
 }
 
 /// The result of an attempt.
@@ -451,7 +452,8 @@ pub(crate) async fn complete(
     let result = json_text(result);
     let Admitted { jobs, room: _room, .. } = follow_ups(enqueue.as_deref(), &lease, None, &app, &client).await?;
     to_response(
-        app.external
+        app.host()?
+            .external
             .report(&author.to_change(), &lease, Report::Completed { result, follow_ups: jobs, reached })
             .await?,
     )
@@ -480,7 +482,7 @@ pub(super) async fn follow_ups(
     let caller = Caller::Worker(client.token());
     let batch = Batch { body: array.to_owned().into(), format: Format::Array, caller: caller.clone() };
     let mut jobs = batch.parse(OnUnknown::Refuse("add it to jobq.toml"), client, app).await?;
-    app.external.resolve_aliases(lease, &mut jobs).await?;
+    app.host()?.external.resolve_aliases(lease, &mut jobs).await?;
 
     let problem = match admit(app, &caller, jobs).await {
         Ok(admitted) => return Ok(admitted),
@@ -488,7 +490,7 @@ pub(super) async fn follow_ups(
     };
     // A worker that gets no response sends its request again. If the attempt or step has already ended, this request is
     // such a repeat. It must get the original response, even if the queue is full or a parent has died since.
-    if app.external.has_ended(lease, step).await? {
+    if app.host()?.external.has_ended(lease, step).await? {
         return Ok(Admitted::default());
     }
     Err(problem)
@@ -524,7 +526,7 @@ pub(crate) async fn fail(
         (_, after) => Report::Failed(body.error, after),
     };
     let lease = body.lease.authorize(&app, &client).await?;
-    to_response(app.external.report(&author.to_change(), &lease, report).await?)
+    to_response(app.host()?.external.report(&author.to_change(), &lease, report).await?)
 }
 
 /// A request to run a job again later.
@@ -546,7 +548,12 @@ pub(crate) async fn snooze(
     JsonBody(SnoozeBody { lease, for_ms }): JsonBody<SnoozeBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
-    to_response(app.external.report(&author.to_change(), &lease, Report::Snoozed(Duration::from_millis(for_ms))).await?)
+    to_response(
+        app.host()?
+            .external
+            .report(&author.to_change(), &lease, Report::Snoozed(Duration::from_millis(for_ms)))
+            .await?,
+    )
 }
 
 pub(super) fn to_response(reported: Reported) -> Result<NoContent, Problem> {

@@ -79,9 +79,9 @@ pub(crate) async fn complete(
         }
     }
 
-    let reported = app.external.report_many(&author.to_change(), reports).await?;
+    let reported = app.host()?.external.report_many(&author.to_change(), reports).await?;
     if let Some(error) = reported.iter().find_map(|reported| reported.as_ref().err()) {
-        app.health.request_failed(error);
+        app.host()?.health.request_failed(error);
     }
     // `reported` has no entries for the completions whose lease was refused above. Its entries correspond, in order, to
     // the entries of `errors` that are still `None`.

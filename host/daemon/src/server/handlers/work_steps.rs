@@ -112,7 +112,7 @@ pub(crate) async fn begin(
     let lease = lease.authorize(&app, &client).await?;
     let step = Begin { name: &name, parent: parent.as_deref(), is_once: once };
     let worker = WorkerState { reached: &reached, is_stopping: stopping, follows_enqueue: false };
-    Ok(Json(app.external.begin_step(&author.to_change(), &lease, step, worker).await?.into()))
+    Ok(Json(app.host()?.external.begin_step(&author.to_change(), &lease, step, worker).await?.into()))
 }
 
 /// The result of a finished step.
@@ -153,7 +153,7 @@ pub(crate) async fn finish(
     let lease = lease.authorize(&app, &client).await?;
     let value = json_text(value);
     let Admitted { jobs, room: _room, .. } = follow_ups(enqueue.as_deref(), &lease, Some(&name), &app, &client).await?;
-    app.external.finish_step(&author.to_change(), &lease, &name, value, jobs, &reached).await?;
+    app.host()?.external.finish_step(&author.to_change(), &lease, &name, value, jobs, &reached).await?;
     Ok(NoContent)
 }
 
@@ -202,8 +202,11 @@ pub(crate) async fn fail(
         _ => return Err(Problem::bad_request("a failure can have only one of `fatal`, `retry_in_ms` and `snooze_ms`")),
     };
     let lease = body.lease.authorize(&app, &client).await?;
-    let stored =
-        app.external.fail_step(&author.to_change(), &lease, &body.name, body.failure.into(), retry, body.tries).await?;
+    let stored = app
+        .host()?
+        .external
+        .fail_step(&author.to_change(), &lease, &body.name, body.failure.into(), retry, body.tries)
+        .await?;
     Ok(Json(Verdict { failure: stored.map(Failure::from) }))
 }
 
@@ -240,7 +243,7 @@ pub(crate) async fn patched(
 ) -> Result<Json<Patched>, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     Ok(Json(Patched {
-        patched: app.external.patched(&author.to_change(), &lease, &id, parent.as_deref(), &reached).await?,
+        patched: app.host()?.external.patched(&author.to_change(), &lease, &id, parent.as_deref(), &reached).await?,
     }))
 }
 
@@ -263,7 +266,7 @@ pub(crate) async fn abort(
     JsonBody(AbortBody { lease, error }): JsonBody<AbortBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
-    to_response(app.external.abort(&author.to_change(), &lease, error).await?)
+    to_response(app.host()?.external.abort(&author.to_change(), &lease, error).await?)
 }
 
 /// Names a running job.
@@ -289,7 +292,7 @@ pub(crate) async fn history(
     JsonBody(HistoryBody { lease }): JsonBody<HistoryBody>,
 ) -> Result<Json<WorkHistory>, Problem> {
     let lease = lease.authorize(&app, &client).await?;
-    Ok(Json(WorkHistory { names: app.external.step_history(&lease).await? }))
+    Ok(Json(WorkHistory { names: app.host()?.external.step_history(&lease).await? }))
 }
 
 impl From<StepRequestError> for Problem {

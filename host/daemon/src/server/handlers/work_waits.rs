@@ -132,7 +132,7 @@ pub(crate) async fn first(
     let mode = if poll { WaitMode::Poll } else { WaitMode::Suspend };
     let mut response = FirstWorkWait::default();
     let worker = WorkerState { reached: &reached, is_stopping: stopping, follows_enqueue };
-    match app.external.wait(&author.to_change(), &lease, &waits, mode, worker).await? {
+    match app.host()?.external.wait(&author.to_change(), &lease, &waits, mode, worker).await? {
         Waited::Done(FirstWait { index, outcome: WaitOutcome::Signal(value) }) => {
             response.index = Some(index);
             response.value = Some(value);

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use jobq_queue::{ExternalWorker, Filter, JobSummary, Status};
+use jobq_queue::{ExternalWorker, Filter, JobSummary, Status, Timestamp};
 use jobq_worker::external_name;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::api::fleet::daemons::running;
 use crate::api::format::instant::Instant;
-use crate::server::app::App;
+use crate::server::app::{App, Host};
 use crate::server::problem::Problem;
 
 /// The number of running jobs that are read at once.
@@ -40,17 +40,18 @@ struct Worker {
 
 /// Lists the external workers of all daemons.
 pub(crate) async fn workers(State(app): State<Arc<App>>) -> Result<Json<Workers>, Problem> {
+    let host = app.host()?;
     // Take the workers of other daemons from the reports that those daemons write to the database. Skip this daemon's
-    // own report, because `app.external` has newer information.
+    // own report, because `host.external` has newer information.
     let mut workers = BTreeMap::new();
     for daemon in running(&*app.reads).await? {
-        if daemon.worker != app.worker {
+        if daemon.worker != host.worker {
             for seen in daemon.external_workers {
                 record(&mut workers, seen);
             }
         }
     }
-    for seen in app.external.recent() {
+    for seen in host.external.recent() {
         record(&mut workers, seen);
     }
 
@@ -59,7 +60,7 @@ pub(crate) async fn workers(State(app): State<Arc<App>>) -> Result<Json<Workers>
     loop {
         let page = app.reads.summaries(filter.clone()).await?;
         for job in page.jobs {
-            if let Some(seen) = lease_holder(&job, &app) {
+            if let Some(seen) = lease_holder(&job, host, app.reads.now()) {
                 record(&mut workers, seen).running += 1;
             }
         }
@@ -72,10 +73,10 @@ pub(crate) async fn workers(State(app): State<Arc<App>>) -> Result<Json<Workers>
 }
 
 /// Returns the external worker that is running `job`, or `None` if a daemon is running it.
-fn lease_holder(job: &JobSummary, app: &App) -> Option<ExternalWorker> {
+fn lease_holder(job: &JobSummary, host: &Host, now: Timestamp) -> Option<ExternalWorker> {
     let name = external_name(job.worker.as_deref()?)?.to_owned();
     // The worker last claimed or renewed the job one lease duration before the lease expires.
-    let seen_at = job.lease_until?.before(app.external.lease()).min(app.reads.now());
+    let seen_at = job.lease_until?.before(host.external.lease()).min(now);
     Some(ExternalWorker { name, types: vec![job.job_type.clone()], seen_at })
 }
 

@@ -15,7 +15,7 @@ use super::limits::capacity::Lane;
 use super::limits::unsent::WhenFull;
 use super::problem::Problem;
 use super::request::admission::Policy;
-use super::request::job_filter::JobFilter;
+use crate::api::jobs::filter::JobFilter;
 use crate::api::jobs::new_job::JobFields;
 
 /// The JSON pointer to the schema definitions in the OpenAPI document.

@@ -8,7 +8,7 @@ use axum::http::header::{AUTHORIZATION, HeaderMap};
 use axum::http::request::Parts;
 use jobq_config::{AccessToken, Role, Settings};
 use jobq_queue::{Daemon, Digest, TenantName, Timestamp, TypePattern, TypeSet};
-use jobq_worker::authorization::Token;
+use jobq_worker::authorization::{Caller, Token};
 use subtle::ConstantTimeEq;
 
 use super::parameters::Parameters;
@@ -23,6 +23,8 @@ const TENANT_ROLES: [Role; 5] = [Role::Read, Role::Enqueue, Role::Signal, Role::
 pub(crate) enum Client {
     /// No tokens are configured, so every local client has full access.
     Anyone,
+    /// A command that has opened the database itself.
+    CommandLine,
     /// A client without a valid token.
     Anonymous,
     /// The holder of a token.
@@ -70,16 +72,16 @@ impl Client {
     /// Refuses a client that lacks this role.
     pub(crate) fn check(&self, role: Role) -> Result<(), Problem> {
         match self {
-            Self::Anyone => Ok(()),
+            Self::Anyone | Self::CommandLine => Ok(()),
             Self::Known { token, .. } if token.roles.contains(&role) => Ok(()),
             Self::Known { name, .. } => {
                 let detail = format!("the token `{name}` lacks the role `{}`", role.as_str());
-                Err(lacking(name, "roles", detail))
+                Err(lacking(name, "roles", detail).about_role(role))
             }
             Self::Anonymous => {
                 let detail = "the token is missing, unknown or revoked";
                 let hint = "send `Authorization: Bearer TOKEN`; `jobq token new NAME` creates a token";
-                Err(Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail).hint(hint))
+                Err(Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail).hint(hint).about_role(role))
             }
         }
     }
@@ -103,6 +105,11 @@ impl Client {
     /// Describes the client for the rules about new jobs. Without configured tokens, a client is like an operator's.
     pub(crate) fn token(&self) -> Token {
         Token { name: self.name().unwrap_or_default().to_owned(), types: self.types().cloned() }
+    }
+
+    /// Returns the client as the creator of new jobs.
+    pub(crate) fn caller(&self) -> Caller {
+        if *self == Self::CommandLine { Caller::CommandLine } else { Caller::Client(self.token()) }
     }
 
     pub(crate) fn is_limited(&self) -> bool {
@@ -181,6 +188,7 @@ impl Client {
     pub(crate) fn again(&self, settings: &Settings) -> Self {
         match self {
             Self::Anyone if settings.server.tokens.is_empty() => Self::Anyone,
+            Self::CommandLine => Self::CommandLine,
             Self::Known { token, .. } => Self::holding(Digest(token.sha256), settings),
             _ => Self::Anonymous,
         }

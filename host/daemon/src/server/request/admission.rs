@@ -45,15 +45,20 @@ impl Policy {
 }
 
 /// Authorises a request, reads its body, waits until the concurrency limits allow it, and then runs its handler.
+///
+/// A command that has opened the database itself is the only client of its process, so none of this applies to it.
 pub(crate) async fn admit(
     State((app, policy)): State<(Arc<App>, Policy)>,
     client: Client,
     request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
+    if client == Client::CommandLine {
+        return Ok(next.run(request).await);
+    }
     policy.authorize(&client)?;
     if let Some(tenant) = client.tenant()
-        && app.tenants().overlap(&tenant).is_some()
+        && app.tenants()?.overlap(&tenant).is_some()
     {
         let problem = Problem::name_overlap(format!("the name `{tenant}` overlaps the operator's job types"));
         return Err(problem.hint(format!("the operator finds the cause with `GET /v1/tenants/{tenant}`")));

@@ -18,7 +18,7 @@ use crate::server::transport::peer::Peer;
 /// Who made a request, and how long they will wait for SQLite's write lock.
 pub(crate) struct Author {
     /// `NAME@ADDRESS`, where `NAME` is the token's name. Without a token, it is `dashboard` for a browser and `http`
-    /// for other clients.
+    /// for other clients. For a command that has opened the database itself, it is `USER@HOST`.
     name: Arc<str>,
     lock_deadline: Option<Instant>,
 }
@@ -27,6 +27,10 @@ impl<S: Sync> FromRequestParts<S> for Author {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        let lock_deadline = parts.extensions.get().map(|LockDeadline(deadline)| *deadline);
+        if parts.extensions.get() == Some(&Client::CommandLine) {
+            return Ok(Self { name: WriteContext::local().author.clone(), lock_deadline });
+        }
         let address = parts.extensions.get::<Peer>().map_or_else(|| "unknown".to_owned(), |peer| peer.0.to_string());
         let name = match parts.extensions.get() {
             Some(Client::Known { name, .. }) => name,
@@ -34,7 +38,6 @@ impl<S: Sync> FromRequestParts<S> for Author {
             _ if parts.headers.contains_key(FETCH_SITE) => "dashboard",
             _ => "http",
         };
-        let lock_deadline = parts.extensions.get().map(|LockDeadline(deadline)| *deadline);
         Ok(Self { name: format!("{name}@{address}").into(), lock_deadline })
     }
 }

@@ -84,7 +84,7 @@ pub(crate) async fn refused_types(
 
 async fn are_known(types: &[&JobType], app: &App) -> Result<bool, StoreError> {
     for job_type in types {
-        if !app.gate.is_known(job_type).await? {
+        if !app.is_known(job_type).await? {
             return Ok(false);
         }
     }

@@ -29,17 +29,17 @@ const CONTENT_POLICY: &str = "default-src 'none'; script-src 'self'; style-src '
 /// The header in which a browser says whether a request is same-origin or cross-site. Scripts can't forge it.
 pub(crate) const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
+/// The header of a response to a `GET` that has the time by the database's clock, in milliseconds since 1970.
+pub const TIME: HeaderName = HeaderName::from_static("jobq-time");
+
 const RESOURCE_POLICY: HeaderName = HeaderName::from_static("cross-origin-resource-policy");
 
 /// Rejects cross-site requests, identifies the client, and adds browser security headers.
 pub(crate) async fn guard(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
     let settings = app.settings();
     let (mut head, body) = request.into_parts();
-    let client = match check(&head.method, &head.uri, &head.headers, &settings.server.hosts) {
-        Ok(()) => identify(&app, &head, &settings).await,
-        Err(problem) => Err(problem),
-    };
-    let mut response = match client {
+    let is_read = head.method.is_safe();
+    let mut response = match identify(&app, &head, &settings).await {
         Ok(client) => {
             head.extensions.insert(client);
             next.run(Request::from_parts(head, body)).await
@@ -48,8 +48,13 @@ pub(crate) async fn guard(State(app): State<Arc<App>>, request: Request, next: N
     };
 
     // If a store error made the request fail, `Problem::into_response` has put it in the response's extensions.
-    if let Some(error) = response.extensions_mut().remove() {
-        app.health.request_failed(&error);
+    if let Some(error) = response.extensions_mut().remove()
+        && let Some(host) = &app.host
+    {
+        host.health.request_failed(&error);
+    }
+    if is_read {
+        response.headers_mut().insert(TIME, app.reads.now().as_millis().into());
     }
     add_security_headers(response.headers_mut());
     response
@@ -57,12 +62,16 @@ pub(crate) async fn guard(State(app): State<Arc<App>>, request: Request, next: N
 
 /// Identifies the sender of a request. A token that this daemon doesn't know may be one that another has just issued.
 async fn identify(app: &App, head: &Parts, settings: &Settings) -> Result<Client, Problem> {
+    if app.host.is_none() {
+        return Ok(Client::CommandLine);
+    }
+    check(&head.method, &head.uri, &head.headers, &settings.server.hosts)?;
     let client = Client::of(&head.headers, head.extensions.get(), settings);
     let may_be_tenant = head.headers.contains_key(AUTHORIZATION) && settings.worker.job_types.has_plans();
     if client != Client::Anonymous || !may_be_tenant {
         return Ok(client);
     }
-    app.tenants().refresh().await?;
+    app.tenants()?.refresh().await?;
     Ok(Client::of(&head.headers, head.extensions.get(), settings))
 }
 

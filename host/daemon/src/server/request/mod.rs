@@ -8,7 +8,6 @@ pub(crate) mod body;
 pub(crate) mod guard;
 pub(crate) mod idempotency;
 pub(crate) mod job_filter;
-pub(crate) mod job_set;
 pub(crate) mod lock_timeout;
 pub(crate) mod new_jobs;
 pub(crate) mod parameters;

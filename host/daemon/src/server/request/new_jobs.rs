@@ -30,6 +30,7 @@ pub(crate) async fn admit(app: &App, caller: &Caller, jobs: Vec<NewJob>) -> Resu
     authorize_all(caller, &jobs, &*app.reads, &settings).await?;
     let tenants = match caller {
         Caller::Client(token) => app.admit(Some(&token.name), &Addition::of(&jobs)).await?,
+        Caller::CommandLine => app.admit(None, &Addition::of(&jobs)).await?,
         // An attempt's follow-ups are accepted and wait, because refusing them would fail the attempt.
         _ => app.tenants_of(None, jobs.iter().map(|job| job.job_type.as_str())),
     };
@@ -54,7 +55,7 @@ async fn reserve_in_queue(app: &App, jobs: u64, limit: u64) -> Result<Room, Prob
     Err(Problem::too_many_requests(detail, 5).hint(hint))
 }
 
-async fn reserve_in_patterns(app: &App, caller: &Caller, jobs: &[NewJob]) -> Result<Vec<Room>, GateError> {
+async fn reserve_in_patterns(app: &App, caller: &Caller, jobs: &[NewJob]) -> Result<Vec<Room>, Problem> {
     let mut counts: BTreeMap<&JobType, u64> = BTreeMap::new();
     for job in jobs {
         *counts.entry(&job.job_type).or_default() += 1;
@@ -63,9 +64,9 @@ async fn reserve_in_patterns(app: &App, caller: &Caller, jobs: &[NewJob]) -> Res
     let mut rooms = Vec::new();
     for (job_type, count) in counts {
         if needs_handler {
-            app.gate.require_handler(job_type).await?;
+            app.host()?.gate.require_handler(job_type).await?;
         }
-        rooms.extend(app.gate.reserve(job_type.as_str(), count).await?);
+        rooms.extend(app.reserve(job_type.as_str(), count).await?);
     }
     Ok(rooms)
 }

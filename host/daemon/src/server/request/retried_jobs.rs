@@ -16,7 +16,7 @@ pub(crate) async fn readmit_one(app: &App, client: &Client, id: &Id) -> Result<O
         && let Some(job) = app.reads.find(id).await?
         && job.status.is_terminal()
     {
-        return Ok(app.gate.reserve(&job.job_type, 1).await?);
+        return Ok(app.reserve(&job.job_type, 1).await?);
     }
     Ok(None)
 }
@@ -33,7 +33,7 @@ pub(crate) async fn readmit_all(app: &App, client: &Client, filter: &Filter) -> 
         let part = Filter { job_type: Some(pattern.to_string()), states: states.clone(), ..filter.clone() };
         let jobs = app.reads.matching(part, filter.limit).await?;
         if jobs > 0 {
-            rooms.extend(app.gate.reserve(pattern.as_str(), jobs as u64).await?);
+            rooms.extend(app.reserve(pattern.as_str(), jobs as u64).await?);
         }
     }
     Ok(rooms)

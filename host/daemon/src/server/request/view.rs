@@ -1,11 +1,12 @@
 //! The queue as one client sees it. A job whose type the client's token doesn't cover appears not to exist.
 
-use jobq_config::Role;
-use jobq_queue::{Filter, Id, Inspector, JobSummary, JobTime, Order, Page, Position, Selected, Timestamp};
+use jobq_config::{Role, Settings};
+use jobq_queue::{Daemon, Filter, Id, JobSummary, JobTime, Order, Page, Position, Selected, Store, Timestamp};
 
 use super::access::Client;
-use super::job_filter::JobFilter;
+use crate::api::fleet::{daemons, known_types};
 use crate::api::jobs::dead_groups::DeadGroups;
+use crate::api::jobs::filter::JobFilter;
 use crate::api::jobs::job::Relative;
 use crate::api::jobs::lookup::{job_id, no_such_job};
 use crate::server::app::App;
@@ -13,7 +14,7 @@ use crate::server::problem::Problem;
 
 /// Looks up jobs on behalf of a client.
 pub(crate) struct View<'a> {
-    store: &'a dyn Inspector,
+    store: &'a dyn Store,
     client: &'a Client,
 }
 
@@ -72,15 +73,32 @@ impl<'a> View<'a> {
 
     /// Returns a page of the jobs that match `filter` and that the client can see.
     pub(crate) async fn summaries(&self, filter: &Filter) -> Result<Page<JobSummary>, Problem> {
-        let mut merged = None;
+        let mut merged = Page { jobs: Vec::new(), next: None, compared: 0 };
         for part in self.split(filter)? {
-            let page = self.store.summaries(part).await?;
-            merged = Some(match merged {
-                Some(earlier) => merge(earlier, page, filter),
-                None => page,
-            });
+            merged = merge(merged, self.store.summaries(part).await?, filter, |job| job);
         }
-        Ok(merged.unwrap_or(Page { jobs: Vec::new(), next: None, compared: 0 }))
+        Ok(merged)
+    }
+
+    /// Like [`summaries`](Self::summaries), with each job's whole payload, result and error.
+    pub(crate) async fn jobs(&self, filter: &Filter) -> Result<Page<jobq_queue::Job>, Problem> {
+        let mut merged = Page { jobs: Vec::new(), next: None, compared: 0 };
+        for part in self.split(filter)? {
+            merged = merge(merged, self.store.list(part).await?, filter, |job| job);
+        }
+        Ok(merged)
+    }
+
+    /// Returns the running daemons, with their reports on the client's types.
+    pub(crate) async fn daemons(&self) -> Result<Vec<Daemon>, Problem> {
+        let mut running = daemons::running(self.store).await?;
+        self.client.hide_other_types(&mut running);
+        Ok(running)
+    }
+
+    /// Returns a hint if the type of `filter` is unknown. It may suggest any type, so only some clients get it.
+    pub(crate) fn unknown_type(&self, filter: &Filter, settings: &Settings) -> Option<String> {
+        if self.client.may_read_all() { known_types::unknown_type(filter.job_type.as_deref()?, settings) } else { None }
     }
 
     /// Counts the jobs that match `filter` and that the client can see, up to `limit`.
@@ -132,8 +150,12 @@ impl<'a> View<'a> {
 
 /// Merges two pages of different job types that were read from the same cursor. The result stops at whichever page's
 /// `next` cursor comes earlier. Going further could skip jobs that belong on that type's next page.
-fn merge(one: Page<JobSummary>, other: Page<JobSummary>, filter: &Filter) -> Page<JobSummary> {
-    let position = |job: &JobSummary| {
+fn merge<J>(one: Page<J>, other: Page<J>, filter: &Filter, as_job: fn(&J) -> &jobq_queue::Job) -> Page<J> {
+    if one.jobs.is_empty() && one.next.is_none() {
+        return Page { compared: one.compared + other.compared, ..other };
+    }
+    let position = |job: &J| {
+        let job = as_job(job);
         let at = match filter.order {
             Order::Created => None,
             Order::Ended => job.completed_at,
@@ -142,7 +164,7 @@ fn merge(one: Page<JobSummary>, other: Page<JobSummary>, filter: &Filter) -> Pag
         Position { at, job: job.reference }
     };
     let mut next = one.next.into_iter().chain(other.next).min_by(|a, b| a.cmp_in(b, filter.order));
-    let mut jobs: Vec<JobSummary> = one.jobs.into_iter().chain(other.jobs).collect();
+    let mut jobs: Vec<J> = one.jobs.into_iter().chain(other.jobs).collect();
     if let Some(end) = next {
         jobs.retain(|job| position(job).cmp_in(&end, filter.order).is_le());
     }

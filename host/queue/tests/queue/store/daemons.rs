@@ -20,6 +20,7 @@ pub(super) fn daemon(worker: &str) -> Daemon {
         busy: 3,
         paused_at: None,
         settings: SettingsReport {
+            file: Some("/etc/jobq/jobq.toml".to_owned()),
             finished_reloads: 1,
             loaded_at_ms: 1_700_000_000_002,
             limited_types: vec!["a".into()],

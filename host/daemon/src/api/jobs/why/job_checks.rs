@@ -8,7 +8,7 @@ use jobq_queue::{CancelledBy, DependencyState, Obstacle, Quota, Relative, Status
 use super::facts::{Facts, TenantFacts};
 use super::reason::{MAX_ERROR, Reason};
 use crate::api::fleet::external::last_polled;
-use crate::api::fleet::pauses;
+use crate::api::fleet::pauses::PauseObject;
 use crate::api::format::cell::{cell, first_line};
 use crate::api::format::when;
 use crate::api::jobs::recovery::{argument, recovery};
@@ -195,7 +195,7 @@ pub(super) fn pause_or_limit(Facts { now, job, obstacle, .. }: &Facts) -> Option
     let job_type = cell(&job.job_type, 64);
     Some(match obstacle.as_ref()? {
         Obstacle::Paused(pause) => {
-            let paused = pauses::describe(&format!("`{job_type}`"), pause, *now);
+            let paused = PauseObject::new(Some(&job.job_type), pause).describe(*now);
             let message = format!("{paused}; `jobq resume {job_type}` ends the pause");
             Reason { until: pause.until, ..Reason::new("paused", message) }
         }

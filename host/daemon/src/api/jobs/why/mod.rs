@@ -12,7 +12,7 @@ mod reason;
 use jobq_config::Settings;
 use jobq_queue::{Id, Store};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use self::decide::decide;
 use self::facts::Facts;
@@ -23,20 +23,20 @@ use crate::api::format::enums::JobStatus;
 use crate::api::format::instant::Instant;
 
 /// An explanation of why a job isn't running.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Why {
     /// The job's id.
-    id: String,
+    pub id: String,
     /// The job type.
-    r#type: String,
+    pub r#type: String,
     /// The job's current state.
-    status: JobStatus,
+    pub status: JobStatus,
     /// A machine-readable code for the reason.
-    reason: &'static str,
+    pub reason: String,
     /// A human-readable explanation, including what to do about it.
     pub message: String,
     /// When the reason will stop applying, if that is known.
-    until: Option<Instant>,
+    pub until: Option<Instant>,
     /// Why saved settings that may concern the job aren't in effect. Empty for a token that is limited to job types.
     pub notes: Vec<String>,
 }
@@ -47,7 +47,7 @@ impl Why {
     /// # Errors
     ///
     /// Fails if there is no such job, or the store fails.
-    pub async fn find(store: &dyn Store, id: &Id, settings: &Settings) -> Result<Self, RequestError> {
+    pub(crate) async fn find(store: &dyn Store, id: &Id, settings: &Settings) -> Result<Self, RequestError> {
         let facts = Facts::read(store, id, settings).await?;
         let Reason { code, message, until } = decide(&facts);
         let notes = settings::notes(&facts.daemons, Some(&facts.job.job_type));
@@ -55,7 +55,7 @@ impl Why {
             id: facts.job.id.as_str().to_owned(),
             r#type: facts.job.job_type,
             status: JobStatus(facts.job.status),
-            reason: code,
+            reason: code.to_owned(),
             message,
             until: until.map(Instant),
             notes,
@@ -66,7 +66,7 @@ impl Why {
     /// whose token is limited to certain types.
     pub(crate) fn without_other_types(mut self) -> Self {
         self.notes.clear();
-        let message = match self.reason {
+        let message = match self.reason.as_str() {
             "parents" | "jobs" => "it is waiting for other jobs to finish",
             "failing" => "the daemons that serve its type can't write to the database",
             "no_plugin" => "no running daemon serves its type",

@@ -5,17 +5,17 @@ use std::time::Duration;
 
 use jobq_queue::{Activities, Activity};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::api::format::instant::millis;
 
 /// Finished attempts per minute, averaged over the last five full minutes.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, JsonSchema)]
-pub(crate) struct Rates {
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Rates {
     /// The rate of completed attempts.
-    completed_per_minute: f64,
+    pub completed_per_minute: f64,
     /// The rate of failed attempts.
-    failed_per_minute: f64,
+    pub failed_per_minute: f64,
 }
 
 impl Rates {
@@ -42,23 +42,23 @@ impl Rates {
 }
 
 /// Statistics for a job type's attempts in the last hour.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, JsonSchema)]
-pub(crate) struct Recent {
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Recent {
     /// The run times of attempts that completed or failed; `null` if there were none.
-    durations: Option<Durations>,
+    pub durations: Option<Durations>,
     /// The fraction of attempts that failed, from 0 to 1; `null` if none completed or failed.
-    error_rate: Option<f64>,
+    pub error_rate: Option<f64>,
 }
 
 /// Run time percentiles.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, JsonSchema)]
-pub(crate) struct Durations {
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Durations {
     /// The median.
-    p50_ms: u64,
+    pub p50_ms: u64,
     /// The 95th percentile.
-    p95_ms: u64,
+    pub p95_ms: u64,
     /// The 99th percentile.
-    p99_ms: u64,
+    pub p99_ms: u64,
 }
 
 impl Recent {
@@ -81,6 +81,46 @@ impl Recent {
         let failed = activity.failed();
         let ended = completed + failed;
         Self { durations: durations(), error_rate: if ended > 0 { Some(failed as f64 / ended as f64) } else { None } }
+    }
+}
+
+/// What happened in the last minute. The store counts in periods of 15 seconds, and the current one is left out.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Minute {
+    /// The number of jobs enqueued.
+    pub enqueued: u64,
+    /// The number of attempts that completed.
+    pub completed: u64,
+    /// The number of attempts that failed.
+    pub failed: u64,
+    /// The 95th percentile of the time that jobs waited before they started; `null` if none started.
+    pub wait_p95_ms: Option<u64>,
+    /// The 95th percentile of the run times; `null` if no attempt completed or failed.
+    pub run_p95_ms: Option<u64>,
+}
+
+impl Minute {
+    /// Returns the last minute of the whole queue, and that of each type that was active in it.
+    pub(crate) fn of(activities: &Activities) -> (Self, BTreeMap<String, Self>) {
+        let to = activities.now.floor(Activities::PERIOD);
+        let from = to.before(Rates::MINUTE);
+        let mut total = Activity::default();
+        let mut by_type = BTreeMap::<&str, Activity>::new();
+        for period in activities.periods.iter().filter(|period| (from..to).contains(&period.start)) {
+            total.merge(&period.activity);
+            by_type.entry(&period.job_type).or_default().merge(&period.activity);
+        }
+        (Self::new(&total), by_type.iter().map(|(name, activity)| ((*name).to_owned(), Self::new(activity))).collect())
+    }
+
+    fn new(activity: &Activity) -> Self {
+        Self {
+            enqueued: activity.enqueued,
+            completed: activity.completed(),
+            failed: activity.failed(),
+            wait_p95_ms: activity.waits.percentile(95).map(millis),
+            run_p95_ms: activity.runs.percentile(95).map(millis),
+        }
     }
 }
 

@@ -16,7 +16,7 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 // 3, 4, 5 and 9 are written as `3+2.4.`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(into = "String", try_from = "String")]
-pub(crate) struct JobSet(Vec<i64>);
+pub struct JobSet(Vec<i64>);
 
 impl JobSet {
     /// The maximum number of jobs in a set. It keeps the encoded string well below the size limit of a request.
@@ -30,6 +30,14 @@ impl JobSet {
         let mut rows: Vec<i64> = jobs.iter().map(|job| job.seq()).collect();
         rows.sort_unstable();
         Some(Self(rows))
+    }
+
+    /// Divides `jobs` into sets of at most `size`. A parent is normally inserted before its children, so it is in the
+    /// same set as they are, or an earlier one.
+    pub(crate) fn parts(jobs: &[JobRef], size: usize) -> Vec<Self> {
+        let mut rows: Vec<i64> = jobs.iter().map(|job| job.seq()).collect();
+        rows.sort_unstable();
+        rows.chunks(size).map(|part| Self(part.to_vec())).collect()
     }
 
     /// Deserializes a field that may be missing but not `null`.
