@@ -24,7 +24,7 @@ mod sys;
 pub use self::model::attempt::{AttemptFailure, AttemptPage, AttemptRecord, AttemptWrite, Progress, Receipt};
 pub use self::model::claim::{Claim, Claimed, Claims, Exhausted, Resumed, Want};
 pub use self::model::daemon::{Daemon, DaemonRequests, ExternalWorker, PluginReport, PluginSource, PluginState};
-pub use self::model::deployment::{Deployed, DeployedVersion, Deployment, DeploymentSpec, NewDeployment, PatternQuota};
+pub use self::model::deployment::{DeployedVersion, Deployment, DeploymentSpec, PatternQuota};
 pub use self::model::external_worker::{ExternalAttempt, ExternalName};
 pub use self::model::filter::{DigestError, DigestPrefix, Filter, JobTime, Moment, Order, Page, Position};
 pub use self::model::incident::{HookAdvance, HookState, Incident, PendingHookEvents};
@@ -35,6 +35,10 @@ pub use self::model::log_line::{LogCursor, LogLine, LogPage, LogSource};
 pub use self::model::manual_change::{Edit, Edited, ManualChange};
 pub use self::model::new_job::{Dependency, Due, NewJob, OnDuplicate, Priority};
 pub use self::model::pause::{Obstacle, Pause, PauseScope, TypeState, TypeStates};
+pub use self::model::release::{
+    CodeOwner, NewDeployment, NewRelease, Release, ReleaseContents, ReleaseRefusal, ScheduleChange, TypeChange,
+    VersionId,
+};
 pub use self::model::request::{KeyedResponse, RequestKey};
 pub use self::model::retention::{Lifetime, Pruned, Retention, RetentionByType};
 pub use self::model::rules::{AttemptRules, ExternalRules, RulesByType, RunningAttempt, TypeRules, attempt_timeout};

@@ -3,16 +3,32 @@
 use async_trait::async_trait;
 
 use super::backend::{BatchOrder, Engine};
-use crate::ops::fleet::deployments;
+use crate::ops::fleet::{deployments, releases};
 use crate::{
-    Deployed, DeployedVersion, Deployment, Deployments, Digest, JobType, NewDeployment, StoreError, TypePattern,
-    WriteContext,
+    CodeOwner, DeployedVersion, Deployment, Deployments, Digest, JobType, NewRelease, Release, ReleaseRefusal,
+    StoreError, TypePattern, WriteContext,
 };
 
 #[async_trait]
 impl<E: Engine> Deployments for E {
-    async fn deploy(&self, context: &WriteContext, deployment: NewDeployment) -> Result<Deployed, StoreError> {
-        self.write_for(context, BatchOrder::First, async move |tx| deployments::deploy(tx, &deployment).await).await
+    async fn release(
+        &self,
+        context: &WriteContext,
+        release: NewRelease,
+    ) -> Result<Result<u64, ReleaseRefusal>, StoreError> {
+        self.write_for(context, BatchOrder::First, async move |tx| releases::store(tx, &release).await).await
+    }
+
+    async fn check_release(&self, release: NewRelease) -> Result<Result<(), ReleaseRefusal>, StoreError> {
+        self.read(async move |tx| releases::check(tx, &release).await).await
+    }
+
+    async fn releases(&self, owner: CodeOwner, before: u64) -> Result<Vec<Release>, StoreError> {
+        self.read(async move |tx| releases::page(tx, &owner, before).await).await
+    }
+
+    async fn versions_with_code(&self, owner: CodeOwner, code: Digest) -> Result<Vec<DeployedVersion>, StoreError> {
+        self.read(async move |tx| deployments::with_code(tx, &owner, code).await).await
     }
 
     async fn undeploy(&self, context: &WriteContext, job_type: JobType, newest: Digest) -> Result<bool, StoreError> {

@@ -7,7 +7,7 @@ use crate::{Digest, JobType, Timestamp, TypePattern};
 pub struct DeploymentSpec {
     /// Identifies the code, the settings and the secrets together. Attempts refer to this digest.
     pub digest: Digest,
-    /// The extension that the code would have as a file, such as `ts`.
+    /// The extension that the code would have as a file, such as `ts`. Empty if external workers run the type.
     pub extension: String,
     /// The SHA-256 of the code.
     pub code_digest: Digest,
@@ -17,6 +17,16 @@ pub struct DeploymentSpec {
     pub secret_names: Vec<String>,
     /// The encrypted values of the secrets. Empty if there are none.
     pub sealed_secrets: Vec<u8>,
+}
+
+impl DeploymentSpec {
+    /// The `code_digest` of a version that has no code.
+    pub const NO_CODE: Digest = Digest([0; 32]);
+
+    /// Returns whether the version has code. If it doesn't, external workers run the type.
+    pub fn has_code(&self) -> bool {
+        !self.extension.is_empty()
+    }
 }
 
 /// One version of a deployed type.
@@ -57,30 +67,4 @@ pub struct PatternQuota {
     pub pattern: TypePattern,
     /// The highest allowed count.
     pub max: u64,
-}
-
-/// A request to store a new version of a type.
-#[derive(Clone, Debug)]
-pub struct NewDeployment {
-    /// The job type.
-    pub job_type: JobType,
-    /// What is deployed.
-    pub spec: DeploymentSpec,
-    /// The script or the WebAssembly file.
-    pub code: Vec<u8>,
-    /// The digest that the type's newest version must have, or `None` if the type must not be deployed yet.
-    pub replaces: Option<Digest>,
-    /// Limits the number of deployed types. It only applies to a type's first version.
-    pub quota: PatternQuota,
-}
-
-/// The result of storing a deployment.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Deployed {
-    /// It is the type's newest version.
-    Stored,
-    /// The type's newest version isn't the expected one. Nothing was written.
-    Outdated,
-    /// The quota has no room for another type. Nothing was written.
-    OverQuota,
 }

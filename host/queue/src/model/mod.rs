@@ -15,6 +15,7 @@ pub mod manual_change;
 pub(crate) mod new_job;
 pub mod page_size;
 pub(crate) mod pause;
+pub(crate) mod release;
 pub(crate) mod request;
 pub(crate) mod retention;
 pub(crate) mod rules;

@@ -1,9 +1,11 @@
 //! Stored schedules, which say what to enqueue and when. The worker computes the actual times.
 
+use serde::{Deserialize, Serialize};
+
 use crate::{Daemon, Enqueued, NewJob, PatternQuota, Timestamp, TypeSet};
 
 /// What a schedule enqueues, and when. The fields aren't validated, because any program may write them.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ScheduleSpec {
     /// The schedule's unique name.
     pub name: String,

@@ -23,7 +23,7 @@ use crate::sqlite::files::export::Export;
 use crate::{OpenMode, sqlite};
 
 /// The tables to move. The status of daemons isn't moved, nor are the counts that can be recomputed from the jobs.
-const TABLES: [&str; 23] = [
+const TABLES: [&str; 25] = [
     "jobs",
     "jobs__attempts",
     "jobs__logs",
@@ -42,6 +42,8 @@ const TABLES: [&str; 23] = [
     "jobs__activity",
     "jobs__changed_parents",
     "jobs__deployments",
+    "jobs__code",
+    "jobs__releases",
     "jobs__tenants",
     "jobs__usage",
     "jobs__requests",

@@ -8,17 +8,17 @@ use async_trait::async_trait;
 use jobq_queue::policy::limits::Gate;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptPage, AttemptWrite, BulkResult, Cancelled, Cascade, ChangeCursor, Claim,
-    Claims, Counts, CrashRecorder, Daemon, DaemonRequests, Deleted, Delivery, Dependency, Deployed, DeployedVersion,
+    Claims, CodeOwner, Counts, CrashRecorder, Daemon, DaemonRequests, Deleted, Delivery, Dependency, DeployedVersion,
     Deployment, Deployments, Digest, DropSteps, DueSchedules, Edit, Edited, Enqueued, Executor, Expired,
     ExternalAttempt, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType,
     KeyedResponse, Lease, LeaseState, Lifetime, LogCursor, LogPage, LongPoll, Maintenance, ManualChange, Monitor,
-    NewDeployment, NewJob, NewSchedule, NewTenant, Obstacle, Outlook, Overview, Page, Pause, PauseScope, Payload,
-    PendingHookEvents, Producer, Progress, Pruned, Quota, Receipt, Recipient, Relatives, RequestKey, Rescued, Resolved,
-    RetentionByType, Retried, RunningAttempt, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Scheduler,
-    Schedules, Selected, Signal, StaleLease, Status, StepBegin, StepFail, StepFinish, StepRecord, StepWait, StepWrite,
-    Store, StoreError, StoredStep, Tenant, TenantChanges, TenantCreation, TenantName, TenantUpdate, Tenants, Tick,
-    Ticked, Timestamp, TypeLimits, TypeOverview, TypePattern, TypeSet, TypeStates, Usage, VersionRecord, WaitReply,
-    WaitingTypes, Waits, WorkerName, WriteContext,
+    NewJob, NewRelease, NewSchedule, NewTenant, Obstacle, Outlook, Overview, Page, Pause, PauseScope, Payload,
+    PendingHookEvents, Producer, Progress, Pruned, Quota, Receipt, Recipient, Relatives, Release, ReleaseRefusal,
+    RequestKey, Rescued, Resolved, RetentionByType, Retried, RunningAttempt, Schedule, ScheduleChanges,
+    ScheduleRefusal, ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease, Status, StepBegin, StepFail,
+    StepFinish, StepRecord, StepWait, StepWrite, Store, StoreError, StoredStep, Tenant, TenantChanges, TenantCreation,
+    TenantName, TenantUpdate, Tenants, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypePattern, TypeSet,
+    TypeStates, Usage, VersionRecord, WaitReply, WaitingTypes, Waits, WorkerName, WriteContext,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, watch};
@@ -741,14 +741,33 @@ impl Fleet for MemoryStore {
 
 #[async_trait]
 impl Deployments for MemoryStore {
-    async fn deploy(&self, context: &WriteContext, deployment: NewDeployment) -> Result<Deployed, StoreError> {
+    async fn release(
+        &self,
+        context: &WriteContext,
+        release: NewRelease,
+    ) -> Result<Result<u64, ReleaseRefusal>, StoreError> {
         self.write_for(context, |state, now| {
-            let job_type = deployment.job_type.clone();
-            let deployed = state.table.deploy(deployment, &context.author, now);
-            if deployed == Deployed::Stored && state.table.lifetimes.remove(job_type.as_str()).is_some() {
-                state.daemons.revise_shared_settings();
+            state.table.check_release(&release, &state.daemons.running(now))?;
+            for version in &release.versions {
+                if state.table.lifetimes.remove(version.job_type.as_str()).is_some() {
+                    state.daemons.revise_shared_settings();
+                }
             }
-            deployed
+            Ok(state.table.release(release, &context.author, now))
+        })
+    }
+
+    async fn check_release(&self, release: NewRelease) -> Result<Result<(), ReleaseRefusal>, StoreError> {
+        self.with_state(|state, now| state.table.check_release(&release, &state.daemons.running(now)))
+    }
+
+    async fn releases(&self, owner: CodeOwner, before: u64) -> Result<Vec<Release>, StoreError> {
+        self.with_state(|state, _| state.table.releases(&owner, before, Release::KEPT as usize))
+    }
+
+    async fn versions_with_code(&self, owner: CodeOwner, code: Digest) -> Result<Vec<DeployedVersion>, StoreError> {
+        self.with_state(|state, _| {
+            state.table.with_code(&owner, code).map(|it| it.deployment.version.clone()).collect()
         })
     }
 

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use jobq_queue::model::stats::activity::Tally;
 use jobq_queue::policy::round_robin::Cursor;
 use jobq_queue::{
-    AttemptRecord, Deployment, Digest, Id, Job, JobRef, JobType, Lease, Lifetime, LogLine, Pause, Resolved, Schedule,
-    Status, Timestamp, TypeLimits, TypePattern, Usage,
+    AttemptRecord, CodeOwner, Digest, Id, Job, JobRef, JobType, Lease, Lifetime, LogLine, Pause, Release, Resolved,
+    Schedule, Status, Timestamp, TypeLimits, TypePattern, Usage,
 };
 
 use crate::dependencies::Dependencies;
+use crate::deployments::StoredVersion;
 use crate::history::Row;
 use crate::incident_rows::Incidents;
 use crate::indexes::Indexes;
@@ -41,8 +42,10 @@ pub struct Table {
     pub(crate) round_robin_positions: BTreeMap<JobType, Cursor>,
     /// When each version of each type went into service.
     pub(crate) versions: BTreeMap<JobType, BTreeMap<Digest, Timestamp>>,
-    /// The versions of each deployed type with their code, newest first.
-    pub(crate) deployed: BTreeMap<JobType, Vec<(Deployment, Vec<u8>)>>,
+    /// The versions of each deployed type with their owner and code, newest first.
+    pub(crate) deployed: BTreeMap<JobType, Vec<StoredVersion>>,
+    /// The releases of each owner with their patterns, newest first.
+    pub(crate) releases: BTreeMap<CodeOwner, Vec<(Release, TypePattern)>>,
     pub(crate) activity: Tally,
     /// What was consumed in the periods of `activity` that have been merged into its catch-all period.
     pub(crate) old_usage: Vec<Usage>,

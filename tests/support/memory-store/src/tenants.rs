@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use jobq_queue::policy::limits::{Gate, Usage};
 use jobq_queue::{
-    Cascade, Claim, JobRef, NewTenant, Quota, Status, StoreError, Tenant, TenantChanges, TenantCreation, TenantName,
-    TenantUpdate, Timestamp, Turns, WriteContext,
+    Cascade, Claim, CodeOwner, JobRef, NewTenant, Quota, Status, StoreError, Tenant, TenantChanges, TenantCreation,
+    TenantName, TenantUpdate, Timestamp, Turns, WriteContext,
 };
 
 use crate::table::Table;
@@ -90,6 +90,7 @@ impl Table {
         }
 
         self.schedules.retain(|_, schedule| !types.matches(&schedule.spec.job_type));
+        self.releases.retain(|owner, _| !matches!(owner, CodeOwner::Tenant(tenant) if tenant.types() == types));
         self.deployed.retain(|job_type, _| !types.matches(job_type.as_str()));
         self.versions.retain(|job_type, _| !types.matches(job_type.as_str()));
         self.pauses.retain(|job_type, _| !types.matches(job_type));

@@ -5,7 +5,7 @@ use crate::ops::lifecycle::enqueue;
 use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
 use crate::{
     DueSchedules, NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, Tick, Ticked,
-    TypeSet,
+    TypePattern, TypeSet,
 };
 
 macro_rules! select {
@@ -31,7 +31,7 @@ const NAMED: Sql = sql!(select!("WHERE name = $1"));
 const COUNT: Sql = sql!(r#"SELECT count(*) AS count FROM "jobs__schedules" WHERE type >= $1 AND type < $2"#);
 
 /// Lets one daemon at a time change the set of schedules. Readers don't wait for this lock.
-const LOCK: Sql = sql!(r#"{postgres: LOCK TABLE "jobs__schedules" IN SHARE ROW EXCLUSIVE MODE}"#);
+pub(super) const LOCK: Sql = sql!(r#"{postgres: LOCK TABLE "jobs__schedules" IN SHARE ROW EXCLUSIVE MODE}"#);
 
 /// Adds or updates a schedule. If its timing has changed, a trigger resets `next_at` to NULL.
 const SET: Sql = sql!(
@@ -118,12 +118,10 @@ pub(crate) async fn put(tx: &dyn Tx, new: &NewSchedule) -> Result<Result<bool, S
     {
         return Ok(Err(refusal));
     }
-    if let Some(quota) = new.quota_to_check(old.as_ref()) {
-        let range = quota.pattern.range();
-        let count = tx.first(COUNT, &[&range.start, &range.end], |row| row.get::<u64>("count")).await?;
-        if count.unwrap_or(0) >= quota.max {
-            return Ok(Err(ScheduleRefusal::OverQuota));
-        }
+    if let Some(quota) = new.quota_to_check(old.as_ref())
+        && count(tx, &quota.pattern).await? >= quota.max
+    {
+        return Ok(Err(ScheduleRefusal::OverQuota));
     }
     write(tx, &new.spec, "sql").await?;
     Ok(Ok(old.is_none()))
@@ -135,17 +133,31 @@ pub(crate) async fn delete(tx: &dyn Tx, name: &str, types: Option<&TypeSet>) -> 
     if let Err(refusal) = check_owner(tx, &old, types).await? {
         return Ok(Err(refusal));
     }
-    tx.execute(REMOVE, &[&vec![name]]).await?;
+    remove(tx, name).await?;
     Ok(Ok(true))
 }
 
-async fn check_owner(tx: &dyn Tx, schedule: &Schedule, types: Option<&TypeSet>) -> Result<Result<(), ScheduleRefusal>> {
+pub(super) async fn remove(tx: &dyn Tx, name: &str) -> Result<()> {
+    tx.execute(REMOVE, &[&vec![name]]).await.map(drop)
+}
+
+/// Counts the schedules whose job type matches `pattern`.
+pub(super) async fn count(tx: &dyn Tx, pattern: &TypePattern) -> Result<u64> {
+    let range = pattern.range();
+    Ok(tx.first(COUNT, &[&range.start, &range.end], |row| row.get("count")).await?.unwrap_or(0))
+}
+
+pub(super) async fn check_owner(
+    tx: &dyn Tx,
+    schedule: &Schedule,
+    types: Option<&TypeSet>,
+) -> Result<Result<(), ScheduleRefusal>> {
     let mut daemons = if schedule.is_from_settings { daemons::all(tx).await? } else { Vec::new() };
     daemons.retain(|daemon| daemon.is_running(tx.now()));
     Ok(schedule.check_owner(types, &daemons))
 }
 
-async fn write(tx: &dyn Tx, spec: &ScheduleSpec, source: &str) -> Result<()> {
+pub(super) async fn write(tx: &dyn Tx, spec: &ScheduleSpec, source: &str) -> Result<()> {
     let ScheduleSpec { name, job_type, payload, cron, every_ms, zone, missed, overlap, jitter_ms } = spec;
     tx.execute(SET, &[name, job_type, payload, cron, every_ms, zone, missed, overlap, jitter_ms, &source])
         .await

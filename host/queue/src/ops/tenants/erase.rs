@@ -8,7 +8,7 @@ use crate::ops::fleet::incidents;
 use crate::ops::lifecycle::{cancel, changes};
 use crate::ops::retention::room;
 use crate::sql::{Result, Row, Sql, Tx, sql};
-use crate::{Cascade, JobRef, Status, TenantName};
+use crate::{Cascade, Digest, JobRef, Status, TenantName};
 
 /// The lock makes processes that erase the same tenant take turns.
 const IS_ERASING: Sql = sql!(r#"SELECT 1 FROM "jobs__tenants" WHERE name = $1 AND erasing {postgres: FOR UPDATE}"#);
@@ -22,11 +22,13 @@ macro_rules! delete_types {
 
 const SCHEDULES: Sql = delete_types!(r#""jobs__schedules""#);
 
-const FIRST_DEPLOYMENT: Sql = sql!(
-    r#"SELECT type, number, coalesce(octet_length(code), 0) AS size FROM "jobs__deployments" WHERE type >= $1 AND type < $2 LIMIT 1"#
-);
+const DEPLOYMENTS: Sql = delete_types!(r#""jobs__deployments""#);
 
-const DELETE_DEPLOYMENT: Sql = sql!(r#"DELETE FROM "jobs__deployments" WHERE type = $1 AND number = $2"#);
+const RELEASES: Sql = sql!(r#"DELETE FROM "jobs__releases" WHERE owner = $1"#);
+
+const FIRST_CODE: Sql = sql!(r#"SELECT digest, octet_length(code) AS size FROM "jobs__code" WHERE owner = $1 LIMIT 1"#);
+
+const DELETE_CODE: Sql = sql!(r#"DELETE FROM "jobs__code" WHERE owner = $1 AND digest = $2"#);
 
 const LOCK_JOBS: Sql = sql!(
     r#"
@@ -46,20 +48,21 @@ const REST: [Sql; 7] = [
     delete_types!(r#""jobs__plugins""#),
 ];
 
-/// Deletes the tenant's schedules, and one version of a deployment, which may hold megabytes of code. Returns whether
-/// more may be left.
+/// Deletes the tenant's schedules, deployments and releases, and one piece of its code, which may take megabytes.
+/// Returns whether more may be left.
 pub(crate) async fn sources(tx: &dyn Tx, name: &TenantName) -> Result<bool> {
     if !tx.exists(IS_ERASING, &[name]).await? {
         return Ok(false);
     }
     let range = name.types().range();
     tx.execute(SCHEDULES, &[&range.start, &range.end]).await?;
-    let read = |row: &dyn Row| Ok((row.get::<String>("type")?, row.get::<i64>("number")?, row.get("size")?));
-    let Some((job_type, number, size)) = tx.first(FIRST_DEPLOYMENT, &[&range.start, &range.end], read).await? else {
-        return Ok(false);
-    };
+    tx.execute(DEPLOYMENTS, &[&range.start, &range.end]).await?;
+    tx.execute(RELEASES, &[name]).await?;
+
+    let read = |row: &dyn Row| Ok((row.get::<Digest>("digest")?, row.get("size")?));
+    let Some((digest, size)) = tx.first(FIRST_CODE, &[name], read).await? else { return Ok(false) };
     if tx.reserve_for_deletion(size)? {
-        tx.execute(DELETE_DEPLOYMENT, &[&job_type, &number]).await?;
+        tx.execute(DELETE_CODE, &[name, &digest]).await?;
     }
     Ok(true)
 }

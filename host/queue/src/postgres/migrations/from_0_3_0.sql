@@ -52,3 +52,56 @@ BEGIN
 END $$;
 
 ALTER TABLE "jobs__attempts" ADD COLUMN computed_ms bigint;
+
+ALTER TABLE "jobs__deployments" ADD COLUMN owner text COLLATE "C" NOT NULL DEFAULT '';
+ALTER TABLE "jobs__deployments" ADD COLUMN code_bytes bigint NOT NULL DEFAULT 0;
+
+CREATE INDEX "{jobs}__code_users" ON "jobs__deployments" (owner, code_digest);
+
+CREATE TABLE "jobs__code" (
+  owner  text COLLATE "C" NOT NULL,
+  digest bytea NOT NULL,
+  code   bytea NOT NULL,
+  PRIMARY KEY (owner, digest)
+);
+
+CREATE TABLE "jobs__releases" (
+  owner       text COLLATE "C" NOT NULL,
+  number      bigint NOT NULL,
+  pattern     text COLLATE "C" NOT NULL,
+  released_at timestamptz(3) NOT NULL,
+  released_by text NOT NULL,
+  undoes      bigint,
+  undone_by   bigint,
+  contents    text NOT NULL,
+  PRIMARY KEY (owner, number)
+);
+
+CREATE INDEX "{jobs}__release_patterns" ON "jobs__releases" (owner, pattern, number);
+
+-- The code is moved before the rows are updated, because an update would copy it.
+INSERT INTO "jobs__code" (owner, digest, code)
+SELECT coalesce(tenant.name, ''), code_digest, code FROM "jobs__deployments" AS deployment
+  LEFT JOIN "jobs__tenants" AS tenant ON tenant.name || '.' = substr(type, 1, strpos(type, '.'))
+ON CONFLICT DO NOTHING;
+
+ALTER TABLE "jobs__deployments" DROP COLUMN code;
+
+UPDATE "jobs__deployments"
+SET owner = coalesce((SELECT name FROM "jobs__tenants" WHERE name || '.' = substr(type, 1, strpos(type, '.'))), '');
+
+UPDATE "jobs__deployments" AS deployment
+SET code_bytes = (SELECT length(code) FROM "jobs__code" AS stored
+                  WHERE stored.owner = deployment.owner AND stored.digest = code_digest);
+
+DO $$
+DECLARE
+  granted record;
+BEGIN
+  FOR granted IN
+    SELECT privilege_type, CASE WHEN grantee = 0 THEN 'PUBLIC' ELSE grantee::regrole::text END AS role
+    FROM pg_class, aclexplode(relacl) WHERE oid = '"jobs__deployments"'::regclass
+  LOOP
+    EXECUTE format('GRANT %s ON "jobs__code", "jobs__releases" TO %s', granted.privilege_type, granted.role);
+  END LOOP;
+END $$;

@@ -493,14 +493,40 @@ CREATE TABLE "jobs__deployments" (
   digest         bytea NOT NULL,                      -- of the code, settings and secrets, as they were deployed
   deployed_at    timestamptz(3) NOT NULL,
   deployed_by    text NOT NULL,
-  extension      text NOT NULL,                       -- js, ts, py, pyz or wasm
+  extension      text NOT NULL,                       -- js, ts, py, pyz, wasm, or '' for an external type
   code_digest    bytea NOT NULL,                      -- SHA-256 of the code
   settings       text NOT NULL,                       -- a JSON object
   secret_names   text NOT NULL,                       -- separated by spaces
   sealed_secrets bytea NOT NULL,                      -- encrypted with a key that only the daemons have
-  code           bytea NOT NULL,
+  owner          text COLLATE "C" NOT NULL DEFAULT '', -- a tenant, or '' for the operator
+  code_bytes     bigint NOT NULL DEFAULT 0,
   PRIMARY KEY (type, number)
 );
+
+CREATE INDEX "{jobs}__code_users" ON "jobs__deployments" (owner, code_digest);
+
+-- The code of those versions, stored once for each owner.
+CREATE TABLE "jobs__code" (
+  owner  text COLLATE "C" NOT NULL,                   -- a tenant, or '' for the operator
+  digest bytea NOT NULL,                              -- SHA-256 of the code
+  code   bytea NOT NULL,
+  PRIMARY KEY (owner, digest)
+);
+
+-- The latest releases for each pattern. A release changes types and schedules in one transaction.
+CREATE TABLE "jobs__releases" (
+  owner       text COLLATE "C" NOT NULL,              -- a tenant, or '' for the operator
+  number      bigint NOT NULL,                        -- counts the owner's releases, from 1
+  pattern     text COLLATE "C" NOT NULL,              -- of the author's token, or *
+  released_at timestamptz(3) NOT NULL,
+  released_by text NOT NULL,
+  undoes      bigint,                                 -- the release that this one rolls back
+  undone_by   bigint,                                 -- the release that has rolled this one back
+  contents    text NOT NULL,                          -- JSON: each type and schedule, before and after
+  PRIMARY KEY (owner, number)
+);
+
+CREATE INDEX "{jobs}__release_patterns" ON "jobs__releases" (owner, pattern, number);
 
 -- The customers that each own the job types under one prefix. The row with the empty name records the latest erasure.
 CREATE TABLE "jobs__tenants" (

@@ -79,7 +79,12 @@ impl PostgresUrl {
         Self::with_environment(url, |name| Some(std::env::var_os(name)?.to_string_lossy().into_owned()))
     }
 
-    fn with_environment(url: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Self, PostgresUrlError> {
+    /// Like [`parse`](Self::parse), but looks the variables up with `variable`.
+    ///
+    /// # Errors
+    ///
+    /// See [`PostgresUrlError`].
+    pub fn with_environment(url: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Self, PostgresUrlError> {
         let variable = |name: &str| variable(name).filter(|value| !value.is_empty());
         let Parts { shown, options, may_have_stray_password } = Parts::of(url)?;
         let mut settings = Settings::gather(options, may_have_stray_password, variable)?;

@@ -465,14 +465,40 @@ CREATE TABLE "jobs__deployments" (
   digest         BLOB NOT NULL,                       -- of the code, settings and secrets, as they were deployed
   deployed_at    INTEGER NOT NULL,
   deployed_by    TEXT NOT NULL,
-  extension      TEXT NOT NULL,                       -- js, ts, py, pyz or wasm
+  extension      TEXT NOT NULL,                       -- js, ts, py, pyz, wasm, or '' for an external type
   code_digest    BLOB NOT NULL,                       -- SHA-256 of the code
   settings       TEXT NOT NULL,                       -- a JSON object
   secret_names   TEXT NOT NULL,                       -- separated by spaces
   sealed_secrets BLOB NOT NULL,                       -- encrypted with a key that only the daemons have
-  code           BLOB NOT NULL,                       -- last, so that the other columns can be read without it
+  owner          TEXT NOT NULL DEFAULT '',            -- a tenant, or '' for the operator
+  code_bytes     INTEGER NOT NULL DEFAULT 0,
   PRIMARY KEY (type, number)
 ) STRICT;
+
+CREATE INDEX "jobs__code_users" ON "jobs__deployments" (owner, code_digest);
+
+-- The code of those versions, stored once for each owner.
+CREATE TABLE "jobs__code" (
+  owner  TEXT NOT NULL,                               -- a tenant, or '' for the operator
+  digest BLOB NOT NULL,                               -- SHA-256 of the code
+  code   BLOB NOT NULL,
+  PRIMARY KEY (owner, digest)
+) STRICT;
+
+-- The latest releases for each pattern. A release changes types and schedules in one transaction.
+CREATE TABLE "jobs__releases" (
+  owner       TEXT NOT NULL,                          -- a tenant, or '' for the operator
+  number      INTEGER NOT NULL,                       -- counts the owner's releases, from 1
+  pattern     TEXT NOT NULL,                          -- of the author's token, or *
+  released_at INTEGER NOT NULL,
+  released_by TEXT NOT NULL,
+  undoes      INTEGER,                                -- the release that this one rolls back
+  undone_by   INTEGER,                                -- the release that has rolled this one back
+  contents    TEXT NOT NULL,                          -- JSON: each type and schedule, before and after
+  PRIMARY KEY (owner, number)
+) STRICT;
+
+CREATE INDEX "jobs__release_patterns" ON "jobs__releases" (owner, pattern, number);
 
 -- The customers that each own the job types under one prefix. The row with the empty name records the latest erasure.
 CREATE TABLE "jobs__tenants" (

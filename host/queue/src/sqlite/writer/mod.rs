@@ -507,9 +507,9 @@ mod tests {
     async fn a_full_disk_fails_only_what_does_not_fit() {
         let directory = tempfile::tempdir().unwrap();
         let (connection, files) = fresh(&directory);
-        connection.pragma_update(None, "max_page_count", 100).unwrap();
+        let pages: i64 = connection.pragma_query_value(None, "page_count", |row| row.get(0)).unwrap();
+        connection.pragma_update(None, "max_page_count", pages + 60).unwrap();
         let writer = WriterThread::start(connection, QueueOptions::new(files.database()), files).unwrap();
-
         let mut stored = 0;
         let refused = loop {
             match add(&writer, vec![big_job()]).await {

@@ -1,5 +1,6 @@
 //! A queue moves from SQLite to PostgreSQL.
 
+use jobq_queue::CodeOwner;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
@@ -95,7 +96,7 @@ async fn deployments_and_usage_arrive() {
     let from = QueueOptions { clock: Some(clock.clone()), ..QueueOptions::new(directory.path().join("queue.db")) };
     let queue = Queue::of(Arc::new(SqliteStore::open(from.clone(), OpenMode::Create).unwrap()));
     let first = with_secrets("work", 1);
-    queue.store.deploy(WriteContext::local(), first.clone()).await.unwrap();
+    first.clone().store(&*queue.store).await.unwrap();
     queue.deploy("work", 2).await;
     // The first attempt moves to the usage table, and the second is still in the activity table.
     queue.run_each(&["work"]).await;
@@ -103,6 +104,7 @@ async fn deployments_and_usage_arrive() {
     queue.run_upkeep().await;
     queue.run_each(&["work"]).await;
     let deployments = queue.store.deployments(job_type("work")).await.unwrap();
+    let releases = queue.store.releases(CodeOwner::Operator, u64::MAX).await.unwrap();
     let usage = queue.store.usage(day, pattern("*")).await.unwrap();
     assert_eq!(usage[0].attempts, 2);
     queue.store.close().await;
@@ -113,6 +115,7 @@ async fn deployments_and_usage_arrive() {
     let queue = Queue::of(Arc::new(PostgresStore::open(to, OpenMode::Existing).unwrap()));
     assert_eq!(queue.store.deployments(job_type("work")).await.unwrap(), deployments);
     assert_eq!(queue.store.deployed_code(first.job_type, first.spec.digest).await.unwrap(), Some(first.code));
+    assert_eq!(queue.store.releases(CodeOwner::Operator, u64::MAX).await.unwrap(), releases);
     assert_eq!(queue.store.usage(day, pattern("*")).await.unwrap(), usage);
     clock.set(day.after(2 * HOUR));
     queue.run_upkeep().await;

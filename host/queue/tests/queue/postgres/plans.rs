@@ -15,7 +15,7 @@ use jobq_queue::{
 use super::external::connect;
 use super::locks::child_of;
 use super::options_at;
-use crate::store::deployments::deployment;
+use crate::store::deployments::{acme, deployment};
 use crate::store::put_schedule::new_schedule;
 use crate::store::type_patterns::{pattern, quota};
 use crate::store::{DAY, EXPIRED, HOUR, claim, failure, job, job_type, keyed, receipt};
@@ -39,7 +39,7 @@ TRUNCATE queue.jobs__changed_parents;
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'completed', now() - n * interval '1 s' FROM generate_series(1, 2 * ROWS) n;
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'dead', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n;
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'cancelled', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n;
-INSERT INTO queue.jobs__deployments SELECT 'idle.' || n, 1, sha256(''), now(), '', 'js', sha256(''), '{}', '', '', '' FROM generate_series(1, ROWS) n;
+INSERT INTO queue.jobs__deployments SELECT 'idle.' || n, 1, sha256(''), now(), '', 'js', sha256(n::text::bytea), '{}', '', '', '' FROM generate_series(1, ROWS) n;
 INSERT INTO queue.jobs__versions (type, digest, activated_at) SELECT type, digest, now() FROM queue.jobs__deployments;
 INSERT INTO queue.jobs__usage SELECT date_trunc('day', now(), 'UTC'), type, 1, 1, 1 FROM queue.jobs__deployments";
 
@@ -148,7 +148,10 @@ async fn deploy_and_schedule_a_type(store: &PostgresStore) {
     new.quota = quota("acme.*", 9);
     let digest = new.spec.digest;
     let deployed = new.job_type.clone();
-    store.deploy(WriteContext::local(), new).await.unwrap();
+    let code = new.spec.code_digest;
+    new.store(store).await.unwrap();
+    store.releases(acme(), u64::MAX).await.unwrap();
+    store.versions_with_code(acme(), code).await.unwrap();
     store.deployments(deployed.clone()).await.unwrap();
     store.deployed_types(pattern("acme.*")).await.unwrap();
     store.deployed_code(deployed.clone(), digest).await.unwrap();

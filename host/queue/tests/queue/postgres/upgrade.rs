@@ -284,7 +284,8 @@ async fn the_upgrade_rewrites_no_table() {
     let (options, admin) = queue_of_0_3_0().await;
     let versions = "
         SELECT (SELECT sum(xmin::text::bigint) FROM jobs)::bigint + sum(relfilenode::bigint)::bigint FROM pg_class
-        WHERE relnamespace = current_schema()::regnamespace AND relkind = 'r' AND relname <> 'jobs__stuck'";
+        WHERE relnamespace = current_schema()::regnamespace AND relkind = 'r' 
+          AND relname NOT IN ('jobs__stuck', 'jobs__code', 'jobs__releases')";
     let before = number(&admin, versions).await;
     open(&options).unwrap();
     assert_eq!(number(&admin, versions).await, before);

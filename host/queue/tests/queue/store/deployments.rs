@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use jobq_queue::{
-    Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, Lifetime, NewDeployment, PauseScope, Quota, Store,
-    TypeLimits, WriteContext,
+    CodeOwner, DeployedVersion, Deployment, DeploymentSpec, Digest, JobType, Lifetime, NewDeployment, NewRelease,
+    PatternQuota, PauseScope, Quota, ReleaseContents, ReleaseRefusal, Store, TenantName, TypeChange, TypeLimits,
+    VersionId, WriteContext,
 };
 use tokio::task::JoinSet;
 
@@ -12,8 +13,48 @@ use super::limits::max_running;
 use super::type_patterns::{pattern, quota};
 use super::{HOUR, Queue, job, job_type};
 
+/// A release of one type.
+#[derive(Clone)]
+pub(crate) struct Single {
+    pub(crate) job_type: JobType,
+    pub(crate) spec: DeploymentSpec,
+    pub(crate) code: Vec<u8>,
+    pub(crate) replaces: Option<VersionId>,
+    pub(crate) quota: PatternQuota,
+}
+
+impl Single {
+    /// Returns the release. The types of `acme` belong to that tenant.
+    pub(crate) fn release(self) -> NewRelease {
+        let Self { job_type, spec, code, replaces, quota } = self;
+        let is_tenants = job_type.as_str().starts_with("acme.");
+        let number = replaces.as_ref().map_or(1, |replaced| replaced.number + 1);
+        let after = Some(VersionId { number, digest: spec.digest.to_string() });
+        let change = TypeChange { name: job_type.to_string(), before: replaces, after, changes: vec!["code".into()] };
+        let code_len = code.len() as u64;
+        NewRelease {
+            owner: if is_tenants { acme() } else { CodeOwner::Operator },
+            pattern: quota.pattern.clone(),
+            undoes: None,
+            contents: ReleaseContents { types: vec![change], schedules: Vec::new() },
+            code: [(spec.code_digest, code.into())].into(),
+            versions: vec![NewDeployment { job_type, spec, code_len, limits: TypeLimits::default(), quota }],
+            schedules: Vec::new(),
+            types: None,
+        }
+    }
+
+    pub(crate) async fn store(self, store: &dyn Store) -> Result<u64, ReleaseRefusal> {
+        store.release(WriteContext::local(), self.release()).await.unwrap()
+    }
+}
+
+pub(crate) fn acme() -> CodeOwner {
+    CodeOwner::Tenant(TenantName::parse("acme").unwrap())
+}
+
 /// Returns the first deployment of a type. Its digest is filled with `byte`, and its code contains it.
-pub(crate) fn deployment(name: &str, byte: u8) -> NewDeployment {
+pub(crate) fn deployment(name: &str, byte: u8) -> Single {
     let code = vec![0, 1, 255, byte, b'\\', b'\n', 0];
     let spec = DeploymentSpec {
         digest: Digest([byte; 32]),
@@ -23,11 +64,11 @@ pub(crate) fn deployment(name: &str, byte: u8) -> NewDeployment {
         secret_names: Vec::new(),
         sealed_secrets: Vec::new(),
     };
-    NewDeployment { job_type: job_type(name), spec, code, replaces: None, quota: quota("*", u64::MAX) }
+    Single { job_type: job_type(name), spec, code, replaces: None, quota: quota("*", u64::MAX) }
 }
 
 /// Like [`deployment`], with secrets and with settings that a database could be tempted to normalize.
-pub(crate) fn with_secrets(name: &str, byte: u8) -> NewDeployment {
+pub(crate) fn with_secrets(name: &str, byte: u8) -> Single {
     let mut deployment = deployment(name, byte);
     deployment.spec.settings = "{\"b\":  1.0,\n\t\"a\": \"\\u0000 é \u{fdd0}\"}".into();
     deployment.spec.secret_names = vec!["API_KEY".into(), "TOKEN".into()];
@@ -35,31 +76,28 @@ pub(crate) fn with_secrets(name: &str, byte: u8) -> NewDeployment {
     deployment
 }
 
-fn replacing(name: &str, old: u8, new: u8) -> NewDeployment {
-    NewDeployment { replaces: Some(Digest([old; 32])), ..deployment(name, new) }
+/// Returns the deployment that replaces the version with the number and the digest `old`.
+pub(super) fn replacing(name: &str, old: u8, new: u8) -> Single {
+    let replaces = Some(VersionId { number: old.into(), digest: Digest([old; 32]).to_string() });
+    Single { replaces, ..deployment(name, new) }
 }
 
 impl Queue {
     /// Deploys the next version of a type.
     pub(crate) async fn deploy(&self, name: &str, byte: u8) {
-        let replaces = self.deployed(name).await.first().map(|newest| newest.digest);
-        let deployed = self
-            .store
-            .deploy(WriteContext::local(), NewDeployment { replaces, ..deployment(name, byte) })
-            .await
-            .unwrap();
-        assert_eq!(deployed, Deployed::Stored);
+        let replaces = self.deployed(name).await.first().map(VersionId::from);
+        Single { replaces, ..deployment(name, byte) }.store(&*self.store).await.unwrap();
     }
 
     async fn deployed(&self, name: &str) -> Vec<DeployedVersion> {
         self.store.deployed_versions(job_type(name)).await.unwrap()
     }
 
-    async fn numbers(&self, name: &str) -> Vec<u64> {
+    pub(super) async fn numbers(&self, name: &str) -> Vec<u64> {
         self.deployed(name).await.iter().map(|version| version.number).collect()
     }
 
-    async fn code(&self, name: &str, byte: u8) -> Option<Vec<u8>> {
+    pub(super) async fn code(&self, name: &str, byte: u8) -> Option<Vec<u8>> {
         self.store.deployed_code(job_type(name), Digest([byte; 32])).await.unwrap()
     }
 }
@@ -67,14 +105,14 @@ impl Queue {
 #[test]
 async fn a_deployment_is_kept_byte_for_byte() {
     let (queue, clock) = Queue::with_clock();
-    let large = NewDeployment { code: (0..=255).cycle().take(1 << 20).collect(), ..with_secrets("large", 1) };
-    let empty = NewDeployment { code: Vec::new(), ..deployment("empty", 1) };
+    let large = Single { code: (0..=255).cycle().take(1 << 20).collect(), ..with_secrets("large", 1) };
+    let empty = Single { code: Vec::new(), ..deployment("empty", 3) };
     for new in [large, empty] {
         let context = WriteContext { author: "ana".into(), ..WriteContext::local().clone() };
-        let deployed = queue.store.deploy(&context, new.clone()).await.unwrap();
-        assert_eq!(deployed, Deployed::Stored);
+        queue.store.release(&context, new.clone().release()).await.unwrap().unwrap();
 
-        let version = DeployedVersion { job_type: new.job_type.clone(), number: 1, digest: new.spec.digest };
+        let digest = new.spec.digest;
+        let version = DeployedVersion { job_type: new.job_type.clone(), number: 1, digest };
         let expected = Deployment {
             version: version.clone(),
             spec: new.spec,
@@ -85,7 +123,7 @@ async fn a_deployment_is_kept_byte_for_byte() {
         let name = new.job_type.as_str();
         assert_eq!(queue.store.deployments(job_type(name)).await.unwrap(), [expected]);
         assert_eq!(queue.deployed(name).await, [version]);
-        assert!(queue.code(name, 1).await == Some(new.code), "{name}");
+        assert!(queue.code(name, digest.0[0]).await == Some(new.code), "{name}");
     }
     assert_eq!(queue.code("large", 2).await, None);
     assert_eq!(queue.code("other", 1).await, None);
@@ -95,13 +133,13 @@ async fn a_deployment_is_kept_byte_for_byte() {
 #[test]
 async fn a_deployment_replaces_only_the_version_that_it_expects() {
     let queue = Queue::fresh();
-    assert_eq!(queue.store.deploy(WriteContext::local(), replacing("work", 1, 9)).await.unwrap(), Deployed::Outdated);
+    assert_eq!(replacing("work", 1, 9).store(&*queue.store).await, Err(ReleaseRefusal::Outdated));
     queue.deploy("work", 1).await;
     queue.deploy("work", 2).await;
     let versions = queue.store.versions().await.unwrap();
 
     for outdated in [deployment("work", 9), replacing("work", 1, 9), replacing("work", 9, 9)] {
-        assert_eq!(queue.store.deploy(WriteContext::local(), outdated).await.unwrap(), Deployed::Outdated);
+        assert_eq!(outdated.store(&*queue.store).await, Err(ReleaseRefusal::Outdated));
     }
     assert_eq!(queue.numbers("work").await, [2, 1]);
     assert_eq!(queue.store.versions().await.unwrap(), versions);
@@ -110,57 +148,44 @@ async fn a_deployment_replaces_only_the_version_that_it_expects() {
 #[test]
 async fn the_quota_counts_types_and_not_their_versions() {
     let queue = Queue::fresh();
-    let deploy = async |new| {
-        queue.store.deploy(WriteContext::local(), NewDeployment { quota: quota("acme.*", 2), ..new }).await.unwrap()
-    };
-    assert_eq!(deploy(deployment("acme.a", 1)).await, Deployed::Stored);
-    assert_eq!(deploy(replacing("acme.a", 1, 2)).await, Deployed::Stored);
-    assert_eq!(deploy(deployment("acme.b", 1)).await, Deployed::Stored);
-    assert_eq!(deploy(deployment("acme.c", 1)).await, Deployed::OverQuota);
+    let deploy = async |new| Single { quota: quota("acme.*", 2), ..new }.store(&*queue.store).await;
+    deploy(deployment("acme.a", 1)).await.unwrap();
+    deploy(replacing("acme.a", 1, 2)).await.unwrap();
+    deploy(deployment("acme.b", 1)).await.unwrap();
+    assert_eq!(deploy(deployment("acme.c", 1)).await, Err(ReleaseRefusal::OverQuota(job_type("acme.c"))));
     assert_eq!(queue.deployed("acme.c").await, []);
-    assert_eq!(deploy(replacing("acme.b", 1, 2)).await, Deployed::Stored);
+    deploy(replacing("acme.b", 1, 2)).await.unwrap();
 
     assert!(queue.store.undeploy(WriteContext::local(), job_type("acme.a"), Digest([2; 32])).await.unwrap());
-    assert_eq!(deploy(deployment("acme.c", 1)).await, Deployed::Stored);
+    deploy(deployment("acme.c", 1)).await.unwrap();
 }
 
-/// Stores the deployments concurrently, spread over `stores`. Returns those that weren't refused with `refusal`.
-async fn race(
-    stores: &[Arc<dyn Store>],
-    deployments: impl Iterator<Item = NewDeployment>,
-    refusal: Deployed,
-) -> Vec<NewDeployment> {
+/// Stores the deployments concurrently, spread over `stores`. Returns those that weren't refused.
+async fn race(stores: &[Arc<dyn Store>], deployments: impl Iterator<Item = Single>) -> Vec<Single> {
     let mut calls = JoinSet::new();
     for (new, store) in deployments.zip(stores.iter().cloned().cycle()) {
-        calls.spawn(async move { (store.deploy(WriteContext::local(), new.clone()).await.unwrap(), new) });
+        calls.spawn(async move { new.clone().store(&*store).await.map(|_| new) });
     }
-    let mut winners = Vec::new();
-    for (deployed, new) in calls.join_all().await {
-        if deployed != refusal {
-            assert_eq!(deployed, Deployed::Stored);
-            winners.push(new);
-        }
-    }
-    winners
+    calls.join_all().await.into_iter().flatten().collect()
 }
 
 /// Checks that concurrent deployments neither replace the same version nor exceed a quota. `stores` share one queue.
 pub(crate) async fn check_concurrent_deployments(stores: &[Arc<dyn Store>]) {
     let mut replaces = None;
     for round in 1..=5 {
-        let rivals = (0..8).map(|rival| NewDeployment { replaces, ..deployment("work", 10 * round + rival) });
-        let winners = race(stores, rivals, Deployed::Outdated).await;
+        let rivals =
+            (0..8).map(|rival| Single { replaces: replaces.clone(), ..deployment("work", 10 * round + rival) });
+        let winners = race(stores, rivals).await;
         assert_eq!(winners.len(), 1);
         let newest = stores[0].deployments(job_type("work")).await.unwrap().remove(0);
         assert_eq!(newest.spec, winners[0].spec);
         assert_eq!(newest.version.number, u64::from(round));
-        replaces = Some(newest.spec.digest);
+        replaces = Some(VersionId::from(&newest.version));
     }
 
     for max in 1..=5 {
-        let rival =
-            |rival| NewDeployment { quota: quota("acme.*", max), ..deployment(&format!("acme.{max}.{rival}"), 1) };
-        assert_eq!(race(stores, (0..8).map(rival), Deployed::OverQuota).await.len(), 1);
+        let rival = |rival| Single { quota: quota("acme.*", max), ..deployment(&format!("acme.{max}.{rival}"), 1) };
+        assert_eq!(race(stores, (0..8).map(rival)).await.len(), 1);
     }
     assert_eq!(stores[0].deployed_types(pattern("acme.*")).await.unwrap().len(), 5);
 }
@@ -232,7 +257,7 @@ async fn the_newest_secrets_are_those_of_the_last_version_that_has_any() {
     assert_eq!(queue.store.newest_secrets().await.unwrap(), None);
     for deployment in [with_secrets("b", 1), with_secrets("a", 2), deployment("c", 3)] {
         clock.set(clock.now().after(HOUR));
-        queue.store.deploy(WriteContext::local(), deployment).await.unwrap();
+        deployment.store(&*queue.store).await.unwrap();
     }
     let expected = (job_type("a"), with_secrets("a", 2).spec.sealed_secrets);
     assert_eq!(queue.store.newest_secrets().await.unwrap(), Some(expected));
@@ -243,6 +268,6 @@ async fn a_deployment_ends_the_lifetime_that_its_type_had_as_a_file() {
     let queue = Queue::fresh();
     let lifetime = |types| (pattern(types), Lifetime::default());
     queue.store.set_lifetimes(["*", "a", "b"].map(lifetime).into()).await.unwrap();
-    queue.store.deploy(WriteContext::local(), deployment("a", 1)).await.unwrap();
+    deployment("a", 1).store(&*queue.store).await.unwrap();
     assert_eq!(queue.store.lifetimes().await.unwrap(), ["*", "b"].map(lifetime).into());
 }

@@ -39,6 +39,7 @@ mod prune;
 pub(crate) mod put_schedule;
 mod races;
 mod read;
+mod releases;
 mod renew;
 mod requests;
 mod requeue;

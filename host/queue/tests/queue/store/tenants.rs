@@ -8,7 +8,7 @@ use jobq_queue::{
 };
 
 use super::awaited::{jobs, spawn, suspend, wait};
-use super::deployments::deployment;
+use super::deployments::{acme, deployment};
 use super::limits::max_running;
 use super::put_schedule::new_schedule;
 use super::type_patterns::pattern;
@@ -115,6 +115,8 @@ async fn an_erasure_leaves_only_usage_and_spares_everyone_else() {
 
     assert!(queue.all().await.iter().all(|job| !job.job_type.starts_with("acme.")));
     assert_eq!(queue.store.deployed_types(pattern("*")).await.unwrap().len(), 1);
+    assert_eq!(queue.store.releases(acme(), u64::MAX).await.unwrap(), []);
+    assert!(!queue.has_code("acme.new", 9).await && queue.has_code("new", 9).await);
     assert_eq!(queue.store.schedules().await.unwrap().all.len(), 1);
     assert_eq!(Vec::from_iter(queue.store.types().await.unwrap().by_type.into_keys()), ["acme2.a"]);
     others.are_unchanged(&queue).await;
@@ -138,7 +140,7 @@ async fn a_write_that_arrives_after_the_erasure_has_begun_is_refused() {
         [
             store.enqueue(context, vec![job("acme.a")]).await.err(),
             store.enqueue_once(context, request, vec![job("acme.a")]).await.err(),
-            store.deploy(context, deployment("acme.a", 1)).await.err(),
+            store.release(context, deployment("acme.a", 1).release()).await.err(),
             store.put_schedule(context, new_schedule("acme.a", "acme.a")).await.err(),
             store.pause(context, PauseScope::Type(job_type("acme.a")), None, None).await.err(),
             store.set_limits(context, vec![(job_type("acme.a"), limits)]).await.err(),

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use jobq_queue::{
-    Cascade, Deployed, Due, Filter, Key, NewDeployment, NewJob, NewSchedule, Order, PatternQuota, ScheduleRefusal,
-    Status, Tags, TypePattern, WriteContext,
+    Cascade, Due, Filter, Key, NewJob, NewSchedule, Order, PatternQuota, ReleaseRefusal, ScheduleRefusal, Status, Tags,
+    TypePattern, WriteContext,
 };
 
-use super::deployments::deployment;
+use super::deployments::{Single, deployment};
 use super::filter::found;
 use super::put_schedule::new_schedule;
 use super::{HOUR, Queue, job};
@@ -62,12 +62,10 @@ pub(crate) async fn check_deployments(queue: &Queue) {
         assert_eq!(names, expected, "{text}");
 
         let new = deployment("new", 1);
-        let deploy = async |max| {
-            queue.store.deploy(WriteContext::local(), NewDeployment { quota: quota(text, max), ..new.clone() }).await
-        };
+        let deploy = async |max| Single { quota: quota(text, max), ..new.clone() }.store(&*queue.store).await;
         let count = expected.len() as u64;
-        assert_eq!(deploy(count).await.unwrap(), Deployed::OverQuota, "{text}");
-        assert_eq!(deploy(count + 1).await.unwrap(), Deployed::Stored, "{text}");
+        assert_eq!(deploy(count).await, Err(ReleaseRefusal::OverQuota(new.job_type.clone())), "{text}");
+        assert!(deploy(count + 1).await.is_ok(), "{text}");
         queue.store.undeploy(WriteContext::local(), new.job_type, new.spec.digest).await.unwrap();
     }
 }
