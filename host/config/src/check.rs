@@ -1,5 +1,7 @@
 //! Parses text into [`Settings`], reading every section and collecting every problem.
 
+use super::section::DeclaredTable;
+use crate::expansion;
 use std::path::Path;
 use std::sync::LazyLock;
 
@@ -9,13 +11,12 @@ use jobq_worker::{JobTypeOptions, JobTypes, WorkerOptions};
 use super::keys::shared_grants::SharedGrants;
 use super::keys::{defaults, hooks, jobs, plans, schedules, server, tables};
 use super::problem::{ConfigError, Findings, Problem, Scope, UnknownKey, shown};
-use super::section::{DeclaredKey, Section};
+use super::section::Section;
 use super::settings::Settings;
 use super::source::environment::Environment;
 use super::source::span::{Origin, Source};
 use super::source::tree;
 use super::source::tree::{Entry, Shape, Table};
-use super::source::user_dirs::UserDirs;
 use super::{problem, suggest};
 
 /// Validates the text of a settings file without reading any files. `name` identifies the text in messages, and
@@ -49,8 +50,9 @@ pub fn check_valid_parts(
     let declared = DECLARED.as_slice();
     let mut findings = Findings::default();
     environment.overlay(&mut root, &names(declared), &mut findings);
+    findings.problems.extend(expansion::expand(&mut root, declared, environment));
     let mut settings =
-        Reader { root: &root, findings: &mut findings, declared: &mut Vec::new() }.read(base, &environment.user_dirs);
+        Reader { root: &root, findings: &mut findings, declared: &mut Vec::new() }.read(base, environment);
 
     // An unknown key is often a known key in the wrong table, so the hints name the table that has it.
     for entry in root.entries.iter().filter(|entry| !names(declared).contains(&entry.key.as_str())) {
@@ -71,26 +73,6 @@ pub fn check_valid_parts(
     Ok((settings, findings.problems))
 }
 
-/// A top-level table of the settings, with the keys that it may have. If it [has names](Self::has_names), these
-/// are the keys of each subtable, such as `[jobs.NAME]`.
-#[derive(Debug)]
-pub(crate) struct DeclaredTable {
-    pub(crate) name: &'static str,
-    pub(crate) keys: Vec<DeclaredKey>,
-}
-
-impl DeclaredTable {
-    /// Returns whether the keys belong to named subtables, such as `[jobs.NAME]`.
-    pub(crate) fn has_names(&self) -> bool {
-        matches!(self.name, "jobs" | "grants" | "plans" | "schedules" | "hooks")
-    }
-
-    /// The table's name as it is written in a header.
-    pub(crate) fn path(&self) -> String {
-        if self.has_names() { format!("{}.NAME", self.name) } else { self.name.to_owned() }
-    }
-}
-
 /// Every table with the keys that it may have.
 pub(crate) static DECLARED: LazyLock<Vec<DeclaredTable>> = LazyLock::new(collect_declarations);
 
@@ -103,7 +85,8 @@ fn collect_declarations() -> Vec<DeclaredTable> {
     let root = tree::parse(&Source::new(Origin::File, "", example)).unwrap_or_default();
     let mut declared = Vec::new();
     let mut findings = Findings::default();
-    Reader { root: &root, findings: &mut findings, declared: &mut declared }.read(Path::new(""), &UserDirs::default());
+    Reader { root: &root, findings: &mut findings, declared: &mut declared }
+        .read(Path::new(""), &Environment::default());
     declared
 }
 
@@ -125,8 +108,9 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn read(mut self, base: &Path, user_dirs: &UserDirs) -> Settings {
-        let queue = self.section("queue", |section| tables::queue(section, base));
+    fn read(mut self, base: &Path, environment: &Environment) -> Settings {
+        let Environment { variables, user_dirs, .. } = environment;
+        let queue = self.section("queue", |section| tables::queue(section, base, variables));
         let mut worker = WorkerOptions::default();
         let mut auto_reload = true;
         let concurrency = self.section("worker", |section| tables::worker(section, &mut worker, &mut auto_reload));
@@ -178,6 +162,7 @@ impl Reader<'_> {
         let plugins = PluginOptions { dir, cache, types: jobs.sources, prefixes: jobs.prefixes, metering };
         Settings {
             file: None,
+            variables: variables.clone(),
             queue,
             worker,
             is_concurrency_auto: concurrency.is_none(),

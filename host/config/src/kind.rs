@@ -59,7 +59,7 @@ impl<'k, T: 'k> Kind<'k, T> {
     {
         let read = self.read;
         Self::with_findings(json!({ "oneOf": [{ "const": word }, self.schema] }), move |setting, findings| {
-            if setting.is_word(word) { Some(meaning.clone()) } else { read(setting, findings) }
+            if setting.value.is_text(word) { Some(meaning.clone()) } else { read(setting, findings) }
         })
     }
 
@@ -216,7 +216,7 @@ pub(crate) fn boolean<'k>() -> Kind<'k, bool> {
 /// A boolean. `default` only appears in the schema; the caller applies it.
 pub(crate) fn switch<'k>(default: bool) -> Kind<'k, bool> {
     Kind::new(json!({ "type": "boolean", "default": default }), |setting| match &setting.value.shape {
-        Shape::Boolean => Ok(setting.value.span.text() == "true"),
+        Shape::Boolean(is_true) => Ok(*is_true),
         _ => Err(setting.mismatch("true or false")),
     })
 }

@@ -1,7 +1,7 @@
 //! Loads and validates `jobq.toml` and the `JOBQ_*` environment variables.
 //!
 //! Start with [`load_valid_parts`], which returns the [`Settings`] and every [`Problem`]. [`Location`] finds the file,
-//! and [`Environment`] overrides its values.
+//! and [`Environment`] has the variables that its values refer to, or that override them.
 //!
 //! To add a key, declare it under `keys/` and document it in `reference.toml`. The declaration drives both parsing and
 //! the JSON Schema.
@@ -14,6 +14,7 @@ mod backend;
 mod before_error;
 mod check;
 pub mod credentials;
+mod expansion;
 mod exposure;
 mod keys;
 mod kind;
@@ -34,16 +35,17 @@ pub use self::keys::database::Database;
 pub use self::keys::deployed::DeployedSettings;
 pub use self::keys::jobs::SANDBOX_KEYS;
 pub use self::keys::secrets::SecretSource;
-pub use self::keys::secrets::is_variable;
 pub use self::keys::server::{AccessToken, Role, Server, TlsFiles};
 pub use self::keys::tables::{DEFAULT_RETENTION, MAX_PAYLOAD};
 pub use self::kind::size_text;
 pub use self::problem::{ConfigError, Problem, RenderStyle, Scope, render, shown};
 pub use self::schema::{keys, schema};
 pub use self::settings::{Queue, Settings};
-pub use self::source::environment::Environment;
+pub use self::source::environment::{Environment, Needs};
 pub use self::source::location::Location;
 pub use self::source::user_dirs::UserDirs;
+pub use self::source::variables::is_variable;
+pub use self::source::variables::{EnvFile, EnvFileError, VariableError, Variables};
 pub use self::source::written::Written;
 
 /// Loads and validates the settings. Environment variables override the file, which overrides the defaults. Each

@@ -6,7 +6,8 @@
 use jobq_queue::{JobType, TypePattern};
 use serde_json::{Map, Value, json};
 
-use super::check::{DECLARED, DeclaredTable};
+use super::check::DECLARED;
+use super::section::DeclaredTable;
 use super::section::{DeclaredKey, table_schema};
 
 /// The annotated settings file, which has a comment and a value for every key.

@@ -29,6 +29,26 @@ pub(crate) struct DeclaredKey {
     pub(crate) schema: Json,
 }
 
+/// A top-level table of the settings, with the keys that it may have. If it [has names](Self::has_names), these
+/// are the keys of each subtable, such as `[jobs.NAME]`.
+#[derive(Debug)]
+pub(crate) struct DeclaredTable {
+    pub(crate) name: &'static str,
+    pub(crate) keys: Vec<DeclaredKey>,
+}
+
+impl DeclaredTable {
+    /// Returns whether the keys belong to named subtables, such as `[jobs.NAME]`.
+    pub(crate) fn has_names(&self) -> bool {
+        matches!(self.name, "jobs" | "grants" | "plans" | "schedules" | "hooks")
+    }
+
+    /// The table's name as it is written in a header.
+    pub(crate) fn path(&self) -> String {
+        if self.has_names() { format!("{}.NAME", self.name) } else { self.name.to_owned() }
+    }
+}
+
 impl<'a, 'f> Section<'a, 'f> {
     /// Starts reading the table `value`. A missing table is read as an empty one.
     pub(crate) fn open(path: String, value: Option<&'a Value>, findings: &'f mut Findings) -> Self {

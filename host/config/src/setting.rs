@@ -46,10 +46,6 @@ impl<'a> Setting<'a> {
         }
     }
 
-    pub(crate) fn is_word(&self, word: &str) -> bool {
-        matches!(&self.value.shape, Shape::Text(text) if text == word)
-    }
-
     /// Returns the items of a list. An environment variable may also separate them with commas, without brackets.
     ///
     /// # Errors

@@ -1,7 +1,7 @@
 //! The validated settings, in the form of the options that the queue, the worker pool and the sandbox take.
 
+use crate::source::variables::Variables;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
 use std::num::NonZeroU32;
 use std::path::PathBuf;
 
@@ -23,6 +23,8 @@ const BASE_MEMORY: u64 = 200_000_000;
 pub struct Settings {
     /// The file that was read, or `None` if there was no file.
     pub file: Option<PathBuf>,
+    /// The variables that the file was read with, which also hold the secrets.
+    pub variables: Variables,
     /// Where the jobs are kept.
     pub queue: Queue,
     /// How jobs are run: concurrency, polling, leases, retention, and the options of each type.
@@ -257,18 +259,18 @@ impl Settings {
         self
     }
 
-    /// Reads the secrets of every type and adds them to its grants. `variable` looks up a variable of the daemon.
+    /// Reads the secrets of every type and adds them to its grants.
     ///
     /// # Errors
     ///
     /// Returns a problem for each secret that is missing or unusable, for example because it is too short to redact.
-    pub fn with_secrets(mut self, variable: impl Fn(&str) -> Option<OsString>) -> Result<Self, ConfigError> {
-        ConfigError::unless_empty(self.read_secrets(variable))?;
+    pub fn with_secrets(mut self) -> Result<Self, ConfigError> {
+        ConfigError::unless_empty(self.read_secrets())?;
         Ok(self)
     }
 
     /// Adds the usable secrets to the grants of their types, and returns a problem for each of the others.
-    pub fn read_secrets(&mut self, variable: impl Fn(&str) -> Option<OsString>) -> Vec<Problem> {
+    pub fn read_secrets(&mut self) -> Vec<Problem> {
         let mut variables = BTreeMap::<TypePattern, Vec<(String, Secret)>>::new();
         let mut findings = Findings::default();
         for source in &self.secrets.clone() {
@@ -276,7 +278,7 @@ impl Settings {
             if self.resolve(source.job_type().as_str()).options.is_external {
                 continue;
             }
-            let Some(value) = findings.take(source.value(&variable)) else { continue };
+            let Some(value) = findings.take(source.value(&self.variables)) else { continue };
             if let Some(origin) = source.origin() {
                 if let Some(header) = findings.take(source.header(origin, &value))
                     && let Some(options) = self.table_with(source)

@@ -1,5 +1,6 @@
 //! The files that jobq itself depends on, and the access that guests may have to each.
 
+use jobq_queue::TypePattern;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -31,7 +32,7 @@ pub(super) struct Asset {
     /// The setting that determines this path, if there is one, so that a hint can suggest changing it.
     pub(super) setting: Option<&'static str>,
     /// The job type whose settings name the file, if any do.
-    pub(super) job_type: Option<JobType>,
+    pub(super) job_type: Option<TypePattern>,
 }
 
 /// Returns the files and directories that a daemon with these settings must protect. The most important come first,
@@ -46,7 +47,7 @@ pub(super) fn of(settings: &Settings) -> Vec<Asset> {
             route: Route::of(path),
             access: Access::None,
             setting: Some("file"),
-            job_type: JobType::parse(secret.job_type().as_str()).ok(),
+            job_type: JobType::parse(secret.job_type().as_str()).ok().as_ref().map(TypePattern::from),
         });
     }
     // The sort is stable, and puts the files that guests must not even read before the others.
@@ -72,6 +73,11 @@ fn of_daemon(settings: &Settings) -> Vec<Asset> {
                 add("the trusted certificates in", roots, Access::Read, Some("sslrootcert"));
             }
         }
+    }
+    // The next command may read `.env` even if this one doesn't, and it may not exist yet.
+    add("the variables in", &file.with_file_name(".env"), Access::None, None);
+    if let Some(env_file) = settings.variables.file().path() {
+        add("the variables in", env_file, Access::None, Some("--env-file"));
     }
     let cache = &settings.plugins.cache;
     add("the cache of compiled code", &cache.dir, Access::None, Some("plugins.cache_dir"));

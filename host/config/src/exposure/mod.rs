@@ -3,10 +3,9 @@
 mod assets;
 mod route;
 
+use jobq_queue::TypePattern;
 use std::collections::HashSet;
 use std::path::PathBuf;
-
-use jobq_queue::JobType;
 
 use self::assets::{Access, Asset};
 use self::route::{Route, RouteIndex};
@@ -30,7 +29,8 @@ pub struct Exposure {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Grant {
-    job_type: JobType,
+    /// The type, or the pattern whose types may select the directory.
+    job_type: TypePattern,
     path: PathBuf,
     route: Route,
     is_writable: bool,
@@ -40,7 +40,7 @@ struct Conflict {
     message: String,
     help: String,
     /// The job type that owns the exposed file or the outer grant, if there is one.
-    other_type: Option<JobType>,
+    other_type: Option<TypePattern>,
 }
 
 /// The files and grants that a grant is checked against.
@@ -128,7 +128,7 @@ impl Exposure {
 
 fn grants(settings: &Settings) -> Vec<Grant> {
     let mut grants = Vec::new();
-    for (job_type, options) in settings.worker.job_types.tables() {
+    for (job_type, options) in settings.worker.job_types.tables_and_patterns() {
         for dir in &options.grants.dirs {
             grants.push(Grant {
                 job_type: job_type.clone(),

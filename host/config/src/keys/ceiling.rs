@@ -12,7 +12,7 @@ pub const CEILING_KEYS: &[&str] = &["max_types", "max_schedules", "max_pending",
 const FOR_ONE_TYPE: &[&str] = &["handler", "plugin", "export", "digest", "args", "stdin", "stdout", "fatal_exit_codes"];
 
 /// The grants that a deployment would be able to read.
-const NEVER_INHERITED: &[&str] = &["env", "dirs", "secrets", "grants"];
+const NEVER_INHERITED: &[&str] = &["env", "secrets", "grants"];
 
 /// Reads the counts and sizes of a ceiling. Its `options` are left as the default.
 pub(super) fn read(section: &mut Section<'_, '_>) -> Ceiling {
@@ -35,7 +35,7 @@ pub(super) fn cap_max_timeout(section: &Section<'_, '_>, options: &mut JobTypeOp
 /// Reports the keys that a pattern can't have.
 pub(super) fn refuse_others(section: &mut Section<'_, '_>) {
     section.without_effect(FOR_ONE_TYPE, "this key is for a single job type, not for a pattern");
-    section.without_effect(NEVER_INHERITED, "a deployment inherits no variables, directories or readable secrets");
+    section.without_effect(NEVER_INHERITED, "a deployment inherits no variables or readable secrets");
 }
 
 fn count<'k>(expected: &'static str) -> Kind<'k, u64> {

@@ -1,5 +1,6 @@
 //! `queue.database`: a SQLite file or a PostgreSQL server.
 
+use crate::source::variables::Variables;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
@@ -41,13 +42,14 @@ impl fmt::Display for Database {
     }
 }
 
-pub(crate) fn database(base: &Path) -> Kind<'_, Database> {
+pub(crate) fn database<'k>(base: &'k Path, variables: &'k Variables) -> Kind<'k, Database> {
     let path = kind::path(EXPECTED, base);
     Kind::with_findings(json!({ "type": "string", "minLength": 1 }), move |setting, findings| {
         let text = findings.take(setting.text(EXPECTED))?;
         let (what, help) = match text {
             _ if text.starts_with("postgres://") || text.starts_with("postgresql://") => {
-                let url = PostgresUrl::parse(text).map(Database::Postgres);
+                let variable = |name: &str| Some(variables.get(name).ok()??.to_string_lossy().into_owned());
+                let url = PostgresUrl::with_environment(text, variable).map(Database::Postgres);
                 return findings
                     .take(url.map_err(|error| setting.problem(&format!("cannot be used: {error}"), "this URL")));
             }

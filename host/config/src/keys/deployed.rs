@@ -7,14 +7,14 @@ use jobq_worker::JobTypeOptions;
 use serde_json::{Map, Value as Json};
 
 use super::{ceiling, command, defaults, grants, jobs, limits};
+use crate::kind;
 use crate::problem::{Findings, Problem, shown};
 use crate::section::Section;
 use crate::source::span::{Origin, Source};
 use crate::source::tree;
 
 /// The keys of `[jobs.NAME]` that only the operator may set, besides those of the ceiling itself.
-const RESERVED: &[&str] =
-    &["dirs", "secrets", "private_hosts", "handler", "plugin", "digest", "priority", "disk_reserve", "stdout"];
+const RESERVED: &[&str] = &["secrets", "plugin", "digest", "priority", "disk_reserve"];
 
 /// The most [lookups](jobq_sandbox::Command::lookups) in `args` and `stdin`. The host does them outside the guest's
 /// limits.
@@ -100,7 +100,14 @@ impl DeployedSettings {
         section.key("read_results", grants::job_types(), &mut options.read_results);
         grants::read_deployed(section, &mut options.grants);
         options.queue_limits = limits::read(section, options.queue_limits);
-        options.command = Arc::new(command::read(section, name, &[]));
+        options.command = Arc::new(command::read(section, name, &options.grants.dirs));
+
+        options.is_external = section.optional("handler", kind::word(jobs::HANDLERS)).unwrap_or(false);
+        if options.is_external {
+            let reason = "with handler = \"external\", the jobs don't run in the sandbox";
+            section.without_effect(jobs::FOR_PLUGINS, reason);
+            section.without_effect(jobs::SANDBOX_KEYS, reason);
+        }
         self.options = options;
     }
 }

@@ -20,7 +20,7 @@ use crate::{kind, section};
 pub(crate) fn read(section: &mut Section<'_, '_>, name: &TypePattern, base: &Path) -> (Grants, Vec<SecretSource>) {
     let mut grants = Grants::default();
     section.key("env", env(), &mut grants.env);
-    section.key("dirs", dirs(base), &mut grants.dirs);
+    section.key("dirs", dirs(dir(base)), &mut grants.dirs);
     let headers = read_inheritable(section, name, base, &mut grants);
     (grants, headers)
 }
@@ -35,16 +35,19 @@ pub(crate) fn read_inheritable(
     let (http, headers) = section.optional("http", http_grants::kind(name, base)).unwrap_or_default();
     grants.http = http;
     section.key("tcp", tcp_peers(), &mut grants.tcp);
-    section.key("private_hosts", kind::list("a list such as [\"db\"]", private_host()), &mut grants.private_hosts);
+    section.key("private_hosts", private_hosts(), &mut grants.private_hosts);
     section.key("enqueue", job_types().map(|types| names(&types)), &mut grants.enqueue);
     headers
 }
 
-/// Reads the grants that a deployment may set. An absent key keeps its value in `grants`.
+/// Reads the grants that a deployment may set. An absent key keeps its value in `grants`. The directories that it
+/// selects have no host path yet.
 pub(crate) fn read_deployed(section: &mut Section<'_, '_>, grants: &mut Grants) {
     section.key("env", env(), &mut grants.env);
+    section.key("dirs", dirs(selected_dir()), &mut grants.dirs);
     section.key("http", http_grants::origins(), &mut grants.http);
     section.key("tcp", tcp_peers(), &mut grants.tcp);
+    section.key("private_hosts", private_hosts(), &mut grants.private_hosts);
     section.key("enqueue", job_types().map(|types| names(&types)), &mut grants.enqueue);
 }
 
@@ -101,8 +104,7 @@ fn variable_value(setting: &Setting<'_>) -> Result<String, Problem> {
     Ok(text.to_owned())
 }
 
-fn dirs(base: &Path) -> Kind<'_, Vec<DirGrant>> {
-    let one = dir(base);
+fn dirs(one: Kind<'_, DirGrant>) -> Kind<'_, Vec<DirGrant>> {
     Kind::with_findings(json!({ "type": "array", "items": one.schema() }), move |setting, findings| {
         let items = findings.take(setting.list("a list such as [{ host = \"data\", guest = \"/data\" }]"))?;
         let mut grants = Vec::new();
@@ -140,6 +142,19 @@ fn dir(base: &Path) -> Kind<'_, DirGrant> {
     Kind::with_findings(dir.schema().clone(), move |setting, findings| {
         let Dir { host, guest, write } = dir.read(setting, findings)?;
         Some(DirGrant { host: host?, guest: guest?, write })
+    })
+}
+
+/// One of the ceiling's directories, as a deployment selects it.
+fn selected_dir<'k>() -> Kind<'k, DirGrant> {
+    let dir = section::complete_table("a table such as { guest = \"/data\" }", &["guest"], |section, dir: &mut Dir| {
+        section.without_effect(&["host"], "a deployment selects its ceiling's directories by `guest` alone");
+        dir.guest = section.optional("guest", guest_path());
+        section.key("write", boolean(), &mut dir.write);
+    });
+    Kind::with_findings(dir.schema().clone(), move |setting, findings| {
+        let Dir { guest, write, .. } = dir.read(setting, findings)?;
+        Some(DirGrant { host: PathBuf::new(), guest: guest?, write })
     })
 }
 
@@ -190,6 +205,10 @@ fn tcp_peer<'k>() -> Kind<'k, TcpGrant> {
             setting.problem(&what, "expected host:port or host:port/tls").with_help(error.to_string())
         })
     })
+}
+
+fn private_hosts<'k>() -> Kind<'k, Vec<PrivateHost>> {
+    kind::list("a list such as [\"db\"]", private_host())
 }
 
 fn private_host<'k>() -> Kind<'k, PrivateHost> {

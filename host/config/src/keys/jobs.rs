@@ -24,14 +24,14 @@ use crate::setting::Setting;
 use crate::source::tree::{Entry, Value};
 
 /// The values of `handler`, each paired with whether external workers run the jobs.
-const HANDLERS: &[(&str, bool)] = &[("plugin", false), ("external", true)];
+pub(super) const HANDLERS: &[(&str, bool)] = &[("plugin", false), ("external", true)];
 
 /// The values of `unknown_imports`.
 const UNKNOWN_IMPORTS: &[(&str, UnknownImports)] =
     &[("refuse", UnknownImports::Refuse), ("trap", UnknownImports::Trap)];
 
 /// The keys that describe a plugin file, and are therefore refused with `handler = "external"`.
-const FOR_PLUGINS: &[&str] =
+pub(crate) const FOR_PLUGINS: &[&str] =
     &["plugin", "export", "digest", "unknown_imports", "args", "stdin", "stdout", "fatal_exit_codes"];
 
 /// The limits and grants that only the sandbox enforces. An external type may keep them, so that moving it in or out of
@@ -132,8 +132,8 @@ impl Jobs {
         }
         if is_external {
             section.without_effect(FOR_PLUGINS, "with handler = \"external\", the jobs don't run in a plugin");
-            // Only `env` and `secrets` are used at all, by `jobq dev`.
-            grants = Grants { env: grants.env, ..Grants::default() };
+            // The workers read `env` and `secrets` from their own copy of the file.
+            grants = Grants::default();
             headers.clear();
             concurrency = None;
         }

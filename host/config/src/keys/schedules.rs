@@ -183,7 +183,7 @@ fn to_json(value: &Value) -> Option<Json> {
         Shape::Text(text) => json!(text),
         Shape::Integer(number) => json!((*number)?),
         Shape::Float(number) => serde_json::Number::from_f64(*number).map(Json::Number)?,
-        Shape::Boolean => json!(value.span.text() == "true"),
+        Shape::Boolean(is_true) => json!(is_true),
         Shape::Datetime => json!(value.span.text()),
         Shape::List(items) => Json::Array(items.iter().map(to_json).collect::<Option<_>>()?),
         Shape::Table(table) => {

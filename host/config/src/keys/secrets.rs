@@ -3,8 +3,9 @@
 //! The settings only say where each value is stored. The values are read only by commands that run guests, so other
 //! commands don't need access to them. No message shows a value, or a line that may contain one.
 
+use crate::source::variables::Variables;
+use crate::source::variables::is_variable;
 use std::collections::BTreeMap;
-use std::ffi::OsString;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
@@ -261,27 +262,20 @@ fn store(setting: &Setting<'_>, base: &Path) -> Result<Store, Problem> {
     }
 }
 
-/// Returns whether `name` is a valid name for a secret. When a secret's value is redacted, its name is inserted
-/// instead, possibly inside a JSON string. The name therefore must not contain characters that need escaping.
-pub fn is_variable(name: &str) -> bool {
-    name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
-        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
-}
-
 impl SecretSource {
-    /// Reads the secret's value. `variable` looks up one of the daemon's environment variables.
+    /// Reads the secret's value.
     ///
     /// # Errors
     ///
     /// Fails if the value is missing, isn't text, or is too short or too long to be redacted.
-    pub fn value(&self, variable: impl Fn(&str) -> Option<OsString>) -> Result<String, Problem> {
+    pub fn value(&self, variables: &Variables) -> Result<String, Problem> {
         let bytes = match &self.from {
             Store::Env(name) => {
-                let Some(value) = variable(name) else {
+                let value = variables.get(name).map_err(|error| self.problem("cannot be read", error.to_string()))?;
+                let Some(value) = value else {
                     // The hint is published with the daemon's status. It omits the name, in case the secret itself was
                     // written in its place.
-                    let hint = "start jobq with this variable in its environment; a reload does not change the \
-                                environment of a running daemon, and only `jobq dev` reads .env";
+                    let hint = "set the variable in .env, or start jobq with it in its environment";
                     return Err(self.problem("is not set", "no such variable in the environment").with_help(hint));
                 };
                 value.into_encoded_bytes()

@@ -1,5 +1,6 @@
 //! The tables that apply to the whole daemon: `[queue]`, `[worker]`, `[plugins]`, `[http]` and `[retention]`.
 
+use crate::source::variables::Variables;
 use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -37,7 +38,7 @@ pub const DEFAULT_RETENTION: Retention = Retention {
 pub const MAX_PAYLOAD: usize = 512 << 20;
 
 /// Reads `[queue]`: where the jobs are kept.
-pub(crate) fn queue(section: &mut Section<'_, '_>, base: &Path) -> Queue {
+pub(crate) fn queue(section: &mut Section<'_, '_>, base: &Path, variables: &Variables) -> Queue {
     let mut queue = Queue {
         database: Database::File(base.join("jobq.db")),
         schema: TableName::parse("jobq").unwrap_or_default(),
@@ -46,7 +47,7 @@ pub(crate) fn queue(section: &mut Section<'_, '_>, base: &Path) -> Queue {
         max_payload: 1 << 20,
         indexed_tags: Vec::new(),
     };
-    section.key("database", database(base), &mut queue.database);
+    section.key("database", database(base, variables), &mut queue.database);
     section.key("schema", schema_name(), &mut queue.schema);
     section.key("table", table_name(), &mut queue.table);
     let durability = word(&[("full", Durability::Full), ("normal", Durability::Normal)]);

@@ -1,30 +1,67 @@
 //! `JOBQ_SECTION__KEY` variables: each sets one key. Other `JOBQ_*` variables are ignored.
 
-use std::fmt;
-
 use super::span::Span;
 use super::tree::{Shape, Table, from_variable};
 use super::user_dirs::UserDirs;
+use super::variables::{EnvFileError, Variables};
+use crate::problem::ConfigError;
 use crate::problem::{Findings, Problem};
 use crate::suggest;
+use jobq_queue::JobType;
 
-/// The environment variables whose names start with `JOBQ_`, the user's directories, and the memory limit.
-#[derive(Clone, Default, PartialEq, Eq)]
+/// What the settings depend on, besides their file.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Environment {
-    variables: Vec<(String, String)>,
+    pub(crate) variables: Variables,
+    pub(crate) needs: Needs,
     pub(crate) user_dirs: UserDirs,
     pub(crate) memory_limit: Option<u64>,
 }
 
+/// The settings that a command uses. Any other setting falls back to its default if its variable is unset.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Needs {
+    /// Everything that a daemon uses.
+    #[default]
+    Everything,
+    /// Where the queue is.
+    Queue,
+    /// Where the daemon listens.
+    Server,
+    /// Where the queue is, and how its jobs are enqueued, retried and kept.
+    Jobs,
+    /// Where the plugins are, and which type uses which.
+    Files,
+    /// Everything that the handler of one type runs with.
+    Handler(JobType),
+    /// Everything that a release contains.
+    Release,
+}
+
 impl Environment {
-    /// Reads the variables of this process.
-    pub fn of_process() -> Self {
-        // Invalid UTF-8 is replaced with U+FFFD here. If such a value is used for a setting, `overlay` later reports it
-        // as a problem.
-        let variables: Self = std::env::vars_os()
-            .map(|(name, value)| (name.to_string_lossy().into_owned(), value.to_string_lossy().into_owned()))
-            .collect();
-        variables.with_user_dirs(UserDirs::of_process())
+    /// Returns an environment with only `variables`.
+    pub fn new(variables: Variables) -> Self {
+        Self { variables, ..Self::default() }
+    }
+
+    /// Returns the variables.
+    pub const fn variables(&self) -> &Variables {
+        &self.variables
+    }
+
+    /// Reads the env file again.
+    ///
+    /// # Errors
+    ///
+    /// Fails if it can no longer be read.
+    pub fn reread(&self) -> Result<Self, ConfigError> {
+        Ok(Self { variables: self.variables.with_file(self.variables.file().clone())?, ..self.clone() })
+    }
+
+    /// Selects which settings are used. The default is all of them.
+    #[must_use]
+    pub fn with_needs(self, needs: Needs) -> Self {
+        Self { needs, ..self }
     }
 
     /// Sets the user's directories. Without them, no compiled code is cached.
@@ -41,9 +78,11 @@ impl Environment {
 
     /// Overrides the keys in `root` that the variables name. `sections` are the names of the valid top-level tables.
     pub(crate) fn overlay(&self, root: &mut Table, sections: &[&str], findings: &mut Findings) {
-        for (name, value) in &self.variables {
-            let Some((section, key)) = name["JOBQ_".len()..].split_once("__") else { continue };
-            let (name_span, value) = from_variable(name, value);
+        for name in self.variables.names() {
+            let Some((section, key)) = overridden_by(name) else { continue };
+            let value = self.variables.get(name).map_err(|error| Problem::new(error.to_string()));
+            let Some(value) = findings.take(value).flatten() else { continue };
+            let (name_span, value) = from_variable(name, &value.to_string_lossy());
             let path = match path(root, sections, &section.to_lowercase(), key, &name_span) {
                 Ok(Some(path)) => path,
                 Ok(None) => {
@@ -72,19 +111,21 @@ impl Environment {
     }
 }
 
-/// Lists only the names, because a value may hold a password.
-impl fmt::Debug for Environment {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.variables.iter().map(|(name, _)| name)).finish()
+impl FromIterator<(String, String)> for Environment {
+    fn from_iter<I: IntoIterator<Item = (String, String)>>(variables: I) -> Self {
+        Self::new(variables.into_iter().collect())
     }
 }
 
-impl FromIterator<(String, String)> for Environment {
-    fn from_iter<I: IntoIterator<Item = (String, String)>>(variables: I) -> Self {
-        let mut ours: Vec<_> = variables.into_iter().filter(|(name, _)| name.starts_with("JOBQ_")).collect();
-        ours.sort();
-        Self { variables: ours, ..Self::default() }
+impl From<EnvFileError> for ConfigError {
+    fn from(error: EnvFileError) -> Self {
+        Self::new(vec![Problem::new(error.to_string()).with_help("correct it, or use `--env-file=` to read no file")])
     }
+}
+
+/// Returns the `SECTION` and the `KEY` of a variable that is named `JOBQ_SECTION__KEY`.
+pub(crate) fn overridden_by(name: &str) -> Option<(&str, &str)> {
+    name.strip_prefix("JOBQ_")?.split_once("__")
 }
 
 /// A section that consists of subtables with user-chosen names, such as `[jobs.NAME]`.

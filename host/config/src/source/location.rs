@@ -29,12 +29,7 @@ pub enum Location {
 }
 
 impl Location {
-    /// Chooses `--config FILE`, then `JOBQ_CONFIG`, then `./jobq.toml`. An empty variable counts as unset.
-    pub fn find(flag: Option<PathBuf>) -> Self {
-        Self::choose(flag, std::env::var_os("JOBQ_CONFIG"))
-    }
-
-    /// Like [`find`](Self::find), but takes the value of `JOBQ_CONFIG`.
+    /// Chooses `--config FILE`, then the value of `JOBQ_CONFIG`, then `./jobq.toml`. An empty variable counts as unset.
     pub fn choose(flag: Option<PathBuf>, variable: Option<OsString>) -> Self {
         match (flag, variable) {
             (Some(path), _) => Self::Named { path, by: "--config" },

@@ -6,4 +6,5 @@ pub(crate) mod regular_file;
 pub(crate) mod span;
 pub(crate) mod tree;
 pub(crate) mod user_dirs;
+pub(crate) mod variables;
 pub(crate) mod written;

@@ -16,21 +16,31 @@ pub(crate) struct Value {
     pub(crate) span: Span,
 }
 
-/// The TOML type of a value, with its content. `Boolean` and `Datetime` hold no content, because callers read it from
-/// the source text of the value.
+/// The TOML type of a value, with its content. `Datetime` holds none, because callers read it from the source text
+/// of the value.
 #[derive(Clone, Debug)]
 pub(crate) enum Shape {
     Text(String),
     /// An integer, or `None` if it doesn't fit into 64 bits.
     Integer(Option<i64>),
     Float(f64),
-    Boolean,
+    Boolean(bool),
     Datetime,
     List(Vec<Value>),
     Table(Table),
 }
 
 impl Value {
+    /// Returns the value of a key, if this is a table that has it.
+    pub(crate) fn get(&self, key: &str) -> Option<&Self> {
+        let Shape::Table(table) = &self.shape else { return None };
+        table.get(key).map(|entry| &entry.value)
+    }
+
+    pub(crate) fn is_text(&self, text: &str) -> bool {
+        matches!(&self.shape, Shape::Text(own) if own == text)
+    }
+
     /// Describes the value, to complete a message such as "`worker.lease` cannot be …".
     pub(crate) fn describe(&self) -> String {
         match self.shape {
@@ -58,6 +68,19 @@ pub(crate) struct Entry {
 impl Table {
     pub(crate) fn get(&self, key: &str) -> Option<&Entry> {
         self.entries.iter().find(|entry| entry.key == key)
+    }
+
+    pub(crate) fn table(&self, key: &str) -> Option<&Self> {
+        if let Shape::Table(table) = &self.get(key)?.value.shape { Some(table) } else { None }
+    }
+
+    pub(crate) fn table_mut(&mut self, key: &str) -> Option<&mut Self> {
+        let entry = self.entries.iter_mut().find(|entry| entry.key == key)?;
+        if let Shape::Table(table) = &mut entry.value.shape { Some(table) } else { None }
+    }
+
+    pub(crate) fn remove(&mut self, key: &str) {
+        self.entries.retain(|entry| entry.key != key);
     }
 
     /// Sets the value at `path`, creating tables on the way. Returns `false` if something on the way is not a table.
@@ -131,7 +154,7 @@ fn value(written: &Spanned<DeValue<'_>>, source: &Arc<Source>) -> Value {
         DeValue::String(text) => Shape::Text(text.to_string()),
         DeValue::Integer(number) => Shape::Integer(i64::from_str_radix(number.as_str(), number.radix()).ok()),
         DeValue::Float(number) => Shape::Float(number.as_str().parse().unwrap_or(f64::NAN)),
-        DeValue::Boolean(_) => Shape::Boolean,
+        DeValue::Boolean(is_true) => Shape::Boolean(*is_true),
         DeValue::Datetime(_) => Shape::Datetime,
         DeValue::Array(items) => Shape::List(items.iter().map(|item| value(item, source)).collect()),
         DeValue::Table(inner) => Shape::Table(table(inner, source)),

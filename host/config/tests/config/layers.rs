@@ -35,7 +35,10 @@ fn the_key_of_a_type_overrides_a_default_set_by_a_variable() {
 fn variables_of_other_programs_are_ignored() {
     let others = [("JOBQ_CONFIG", "x"), ("JOBQ_JOB_ID", "7"), ("JOBQ_", ""), ("JOBQ_MY_APP__KEY", "1"), ("HOME", "/")];
     let settings = check_text("", &others).unwrap();
-    assert_eq!(settings, check_text("", &[]).unwrap());
+    assert_eq!(
+        jobq_config::Settings { variables: jobq_config::Variables::default(), ..settings },
+        check_text("", &[]).unwrap()
+    );
 }
 
 #[test]

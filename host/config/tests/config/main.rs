@@ -11,6 +11,7 @@ mod reload;
 mod rendering;
 mod schema;
 mod secrets;
+mod variables;
 
 use std::path::Path;
 

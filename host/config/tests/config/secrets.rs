@@ -19,9 +19,8 @@ fn settings(dir: &TempDir, from: &str) -> Settings {
     check(&text, "jobq.toml", dir.path(), &environment(&[])).unwrap()
 }
 
-fn in_variable(value: impl Into<OsString>) -> impl Fn(&str) -> Option<OsString> {
-    let value = value.into();
-    move |name| (name == "THE_KEY").then(|| value.clone())
+fn with_variable(settings: Settings, value: Option<impl Into<OsString>>) -> Settings {
+    Settings { variables: value.map(|value| ("THE_KEY".to_owned(), value)).into_iter().collect(), ..settings }
 }
 
 fn names(settings: &Settings) -> Vec<String> {
@@ -39,7 +38,7 @@ fn secrets_are_granted_only_after_they_are_read() {
     let dir = tempfile::tempdir().unwrap();
     let settings = settings(&dir, "{ env = \"THE_KEY\" }");
     assert!(names(&settings).is_empty());
-    let settings = settings.with_secrets(in_variable(VALUE)).unwrap();
+    let settings = with_variable(settings, Some(VALUE)).with_secrets().unwrap();
     assert_eq!(names(&settings), ["KEY"]);
     assert!(settings.resolve("b").options.grants.secrets.is_empty());
 }
@@ -47,7 +46,7 @@ fn secrets_are_granted_only_after_they_are_read() {
 #[test]
 fn debug_output_shows_no_secret() {
     let dir = tempfile::tempdir().unwrap();
-    let settings = settings(&dir, "{ env = \"THE_KEY\" }").with_secrets(in_variable(VALUE)).unwrap();
+    let settings = with_variable(settings(&dir, "{ env = \"THE_KEY\" }"), Some(VALUE)).with_secrets().unwrap();
     let shown = format!("{settings:?} {settings:#?}");
     assert!(shown.contains("KEY") && !shown.contains("hunter2"), "{shown}");
 }
@@ -57,7 +56,7 @@ fn a_file_is_read_without_its_last_newline() {
     let dir = tempfile::tempdir().unwrap();
     let read = |bytes: &[u8]| {
         file(&dir, bytes, 0o640);
-        settings(&dir, "{ file = \"key\" }").with_secrets(|_| None).unwrap()
+        settings(&dir, "{ file = \"key\" }").with_secrets().unwrap()
     };
     let plain = read(VALUE.as_bytes());
     for bytes in [format!("{VALUE}\n"), format!("{VALUE}\r\n")] {
@@ -71,7 +70,7 @@ fn a_file_is_read_without_its_last_newline() {
 fn a_file_that_everybody_can_read_is_noted() {
     let dir = tempfile::tempdir().unwrap();
     file(&dir, VALUE.as_bytes(), 0o644);
-    let notes = settings(&dir, "{ file = \"key\" }").with_secrets(|_| None).unwrap().notes;
+    let notes = settings(&dir, "{ file = \"key\" }").with_secrets().unwrap().notes;
     assert!(
         notes[0].starts_with("jobq.toml:2: every user of this machine can read") && notes[0].contains("chmod o-r"),
         "{notes:?}"
@@ -90,7 +89,7 @@ fn a_missing_or_invalid_secret_is_reported_with_its_line() {
         (Some("x".repeat(9000).into()), "is too long"),
         (Some(OsString::from_vec(vec![0xff; 10])), "is not UTF-8"),
     ] {
-        let error = variable.clone().with_secrets(|_| value.clone()).unwrap_err().to_string();
+        let error = with_variable(variable.clone(), value).with_secrets().unwrap_err().to_string();
         assert!(error.contains(&format!("the secret `KEY` of `a` {expected}")), "{error}");
         assert!(error.contains("jobq.toml:2:") && error.contains("^^"), "{error}");
     }
@@ -99,7 +98,7 @@ fn a_missing_or_invalid_secret_is_reported_with_its_line() {
     {
         _ = fs::remove_file(dir.path().join("key"));
         bytes.into_iter().for_each(|bytes| file(&dir, bytes, 0o600));
-        let error = settings(&dir, "{ file = \"key\" }").with_secrets(|_| None).unwrap_err().to_string();
+        let error = settings(&dir, "{ file = \"key\" }").with_secrets().unwrap_err().to_string();
         assert!(error.contains(&format!("the secret `KEY` of `a` {expected}")) && !error.contains("hunt"), "{error}");
     }
 }
@@ -109,7 +108,7 @@ fn a_pipe_is_refused_without_blocking() {
     let dir = tempfile::tempdir().unwrap();
     let made = std::process::Command::new("mkfifo").arg(dir.path().join("key")).status().unwrap();
     assert!(made.success());
-    let error = settings(&dir, "{ file = \"key\" }").with_secrets(|_| None).unwrap_err().to_string();
+    let error = settings(&dir, "{ file = \"key\" }").with_secrets().unwrap_err().to_string();
     assert!(error.contains("it is not a regular file"), "{error}");
 }
 

@@ -44,7 +44,7 @@ impl Files {
     /// `read` are the stamps of the files that the daemon has started with. `hints` is notified when one may have
     /// changed.
     pub(super) fn new(sources: Sources, exposure: Exposure, read: Stamps, hints: &Arc<Notify>) -> Self {
-        let settling = Settling::new(sources.location.path().to_owned(), read);
+        let settling = Settling::new(sources.files().map(PathBuf::from).collect(), read);
         Self { sources, exposure, watch: Watch::new(hints), settling }
     }
 

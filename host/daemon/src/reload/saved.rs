@@ -1,6 +1,7 @@
 //! Reads the settings file and the secrets as they are now.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::path::PathBuf;
 
 use jobq_config::{ConfigError, Environment, Exposure, Location, Problem, Settings};
@@ -34,12 +35,20 @@ pub(super) struct Parsed {
 }
 
 impl Sources {
+    /// Returns the settings file and the env file, which need not exist.
+    pub(super) fn files(&self) -> impl Iterator<Item = &Path> {
+        [self.location.path()].into_iter().chain(self.environment.variables().file().path())
+    }
+
     /// Reads and checks the files. This blocks for as long as the file system does. A secret in one of the `busy`
     /// files counts as a problem of its job type.
     pub(super) fn read(&self, exposure: &Exposure, busy: &BTreeSet<PathBuf>) -> Saved {
         let mut stamps = Stamps::default();
-        stamps.add(self.location.path());
-        let (mut settings, mut problems) = match jobq_config::load_valid_parts(&self.location, &self.environment) {
+        for file in self.files() {
+            stamps.add(file);
+        }
+        let loaded = self.environment.reread().and_then(|now| jobq_config::load_valid_parts(&self.location, &now));
+        let (mut settings, mut problems) = match loaded {
             Ok(loaded) => loaded,
             Err(error) => return Saved { stamps, parsed: Err(error) },
         };
@@ -55,7 +64,7 @@ impl Sources {
             stamps.add(&tls.cert);
             stamps.add(&tls.key);
         }
-        problems.extend(settings.read_secrets(|name| std::env::var_os(name)));
+        problems.extend(settings.read_secrets());
         problems.extend(exposure.problems(&settings));
 
         let is_empty = stamps.is_empty_file(self.location.path());

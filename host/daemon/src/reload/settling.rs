@@ -19,7 +19,8 @@ const LONGEST_WAIT: Duration = Duration::from_secs(60);
 /// The files that have changed since they were last read.
 #[derive(Debug)]
 pub(super) struct Settling {
-    settings_file: PathBuf,
+    /// The settings file and the env file, either of which can change any job type.
+    settings_files: Vec<PathBuf>,
     /// The files as they were when they were last read.
     read: Stamps,
     /// The files as they were last seen.
@@ -49,8 +50,8 @@ pub(super) enum Verdict {
 }
 
 impl Settling {
-    pub(super) fn new(settings_file: PathBuf, read: Stamps) -> Self {
-        Self { settings_file, seen: read.clone(), read, changes: BTreeMap::new() }
+    pub(super) fn new(settings_files: Vec<PathBuf>, read: Stamps) -> Self {
+        Self { settings_files, seen: read.clone(), read, changes: BTreeMap::new() }
     }
 
     /// Returns the files as they were last seen.
@@ -68,7 +69,7 @@ impl Settling {
     }
 
     pub(super) fn has_settings_file_changed(&self) -> bool {
-        self.changes.contains_key(&self.settings_file)
+        self.settings_files.iter().any(|file| self.changes.contains_key(file))
     }
 
     /// Takes the current `stamps` of the files, and those that are `open` for writing.
@@ -89,7 +90,7 @@ impl Settling {
             if now - change.active >= DEBOUNCE || now - change.began >= LONGEST_WAIT {
                 continue;
             }
-            if *path == self.settings_file || now - change.began < GRACE {
+            if self.settings_files.contains(path) || now - change.began < GRACE {
                 return Verdict::Wait;
             }
             busy.insert(path.clone());
@@ -132,7 +133,7 @@ mod tests {
         }
         let start = Instant::now();
         let verdicts = |open: &PathBuf| {
-            let mut settling = Settling::new(settings.clone(), missing.clone());
+            let mut settling = Settling::new(vec![settings.clone()], missing.clone());
             let open = BTreeSet::from([open.clone()]);
             [Duration::ZERO, DEBOUNCE, GRACE, LONGEST_WAIT]
                 .map(|elapsed| settling.observe(missing.renewed(), &open, start + elapsed))
