@@ -68,13 +68,13 @@ pub fn unused_plugins(settings: &Settings) -> Vec<(&str, String)> {
 
 /// Returns the job type and a message for each granted directory that doesn't exist. Every attempt of such a type
 /// fails.
-pub fn missing_directories(settings: &Settings) -> Vec<(&str, String)> {
+pub fn missing_directories(settings: &Settings) -> Vec<(String, String)> {
     let mut missing = Vec::new();
-    for (name, rule) in settings.worker.job_types.tables() {
+    for (name, rule) in settings.worker.job_types.tables_and_patterns() {
         for dir in rule.grants.dirs.iter().filter(|dir| !dir.host.is_dir()) {
             let what = if dir.host.exists() { "is not a directory" } else { "does not exist" };
             let host = dir.host.display();
-            missing.push((name.as_str(), format!("type `{name}` is granted the directory `{host}`, which {what}")));
+            missing.push((name.to_string(), format!("type `{name}` is granted the directory `{host}`, which {what}")));
         }
     }
     missing
@@ -92,7 +92,9 @@ pub fn log_warnings(settings: &Settings) {
     if !settings.plugins.dir.is_dir() && !job_types.has_ceilings() && job_types.external().next().is_none() {
         tracing::warn!("there is no plugin directory `{}` yet", settings.plugins.dir.display());
     }
-    for (_, message) in unused_plugins(settings).into_iter().chain(missing_directories(settings)) {
+    let unused = unused_plugins(settings).into_iter().map(|(_, message)| message);
+    let missing = missing_directories(settings).into_iter().map(|(_, message)| message);
+    for message in unused.chain(missing) {
         tracing::warn!("{message}");
     }
 }

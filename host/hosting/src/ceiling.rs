@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use jobq_config::size_text;
 use jobq_queue::{Quota, Rate, RetryPolicy, TenantName, TypePattern, TypeSet};
-use jobq_sandbox::{Grants, Limits};
+use jobq_sandbox::{DirGrant, Grants, Limits};
 use jobq_worker::{FollowUpLimits, JobTypeOptions};
 
 /// A setting that asks for more than the ceiling allows.
@@ -36,6 +36,8 @@ pub(crate) fn defaults_under(ceiling: &JobTypeOptions, default: &JobTypeOptions)
         reuse: false,
         ..ceiling.clone()
     };
+    // A deployment gets only the directories that it selects.
+    options.grants.dirs.clear();
     lower_to_ceiling(&mut options, ceiling);
     options
 }
@@ -73,12 +75,12 @@ pub(crate) fn lower_to_ceiling(asked: &mut JobTypeOptions, ceiling: &JobTypeOpti
         concurrency,
         queue_limits,
         // A deployment can't set these.
-        is_external: _,
         is_out_of_service: _,
         priority: _,
         // This has a fixed bound, which is checked when it is read.
         command: _,
         // These affect only the type's own jobs.
+        is_external: _,
         hold_group_on_retry_after: _,
         keep_steps: _,
         reuse: _,
@@ -170,9 +172,8 @@ impl Excesses {
     }
 
     fn grants(&mut self, asked: &mut Grants, max: &Grants) {
-        // `env` and `secrets` are the deployment's own, and it can't set the others.
-        let Grants { http, http_ceiling, tcp, enqueue, env: _, secrets: _, dirs: _, headers: _, private_hosts: _ } =
-            asked;
+        // `env` and `secrets` are the deployment's own, and it can't set `headers`.
+        let Grants { http, http_ceiling, tcp, enqueue, env: _, secrets: _, dirs, headers: _, private_hosts } = asked;
 
         // A grant that is partly inside the ceiling keeps that part, because the sandbox checks both lists.
         *http_ceiling = Some(max.http.clone());
@@ -183,9 +184,24 @@ impl Excesses {
             self.add("tcp", peer, only(&max.tcp));
         }
 
+        for host in private_hosts.extract_if(.., |host| !max.private_hosts.contains(host)) {
+            self.add("private_hosts", host, only(&max.private_hosts));
+        }
+        self.dirs(dirs, &max.dirs);
         let mut types = type_set(enqueue.iter());
         self.types("enqueue", &mut types, &type_set(max.enqueue.iter()));
         *enqueue = names(&types);
+    }
+
+    /// Gives each selected directory the host path that the ceiling has for it.
+    fn dirs(&mut self, asked: &mut Vec<DirGrant>, max: &[DirGrant]) {
+        for dir in std::mem::take(asked) {
+            let allowed = max.iter().find(|allowed| allowed.guest == dir.guest);
+            if allowed.is_none_or(|allowed| dir.write && !allowed.write) {
+                self.add("dirs", describe_dir(&dir), only(max.iter().map(describe_dir)));
+            }
+            asked.extend(allowed.map(|allowed| DirGrant { write: dir.write && allowed.write, ..allowed.clone() }));
+        }
     }
 
     fn types(&mut self, key: &str, asked: &mut TypeSet, max: &TypeSet) {
@@ -217,6 +233,11 @@ impl Excesses {
     fn add(&mut self, key: &str, asked: impl Display, bound: String) {
         self.0.push(Excess { key: key.to_owned(), asked: asked.to_string(), bound });
     }
+}
+
+/// Describes a directory without its path on the host.
+pub(crate) fn describe_dir(dir: &DirGrant) -> String {
+    format!("{} ({})", dir.guest, if dir.write { "writable" } else { "read-only" })
 }
 
 fn is_faster(rate: Rate, other: Rate) -> bool {

@@ -32,6 +32,7 @@ pub use self::attempt::steps::FailedTry;
 pub use self::backlog::{Backlog, Room};
 pub use self::catalogue::job_types::{HandlerSource, JobTypes, Owner, PluginFiles, ResolvedType, Suspension};
 pub use self::catalogue::options::{Ceiling, FollowUpLimits, JobTypeOptions};
+pub use self::deployments::external::{DeployedAs, ExternalVersion};
 pub use self::deployments::gate::{DeploymentGate, GateError};
 pub use self::external::attempts::{external_name, is_external, lease_owner};
 pub use self::external::claims::{ExternalJob, Wanted};

@@ -1,13 +1,11 @@
 //! Adds, replaces and deletes the schedules that applications manage, as opposed to those in the settings.
 
+use jobq_hosting::DeployError;
 use std::time::Duration;
 
 use jobq_config::Settings;
-use jobq_queue::{
-    JobType, NewSchedule, PatternQuota, Payload, ScheduleRefusal, ScheduleSpec, Scheduler, TypePattern, TypeSet,
-    WriteContext,
-};
-use jobq_worker::{Ceiling, Missed, Overlap, Plan, PlanError};
+use jobq_queue::{JobType, PatternQuota, Payload, ScheduleRefusal, ScheduleSpec, Scheduler, TypeSet, WriteContext};
+use jobq_worker::{Missed, Overlap, Plan, PlanError};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -136,17 +134,9 @@ pub(crate) async fn put(
     settings: &Settings,
 ) -> Result<bool, RequestError> {
     let name = spec.name.clone();
-    if settings.worker.schedules.iter().flatten().any(|configured| configured.name == name) {
-        return Err(refused(&name, ScheduleRefusal::FromSettings, None).into());
-    }
-    let quota = match settings.resolve(&spec.job_type).ceiling() {
-        Some((pattern, ceiling)) => Some(PatternQuota { pattern, max: ceiling.max_schedules }),
-        None if types.is_none() => None,
-        None => TypePattern::parse(&spec.job_type)
-            .ok()
-            .map(|pattern| PatternQuota { pattern, max: Ceiling::default().max_schedules }),
-    };
-    let result = store.put_schedule(context, NewSchedule { spec, types, quota: quota.clone() }).await?;
+    let new = jobq_hosting::new_schedule(spec, types, settings).map_err(|refusal| refused(&name, refusal, None))?;
+    let quota = new.quota.clone();
+    let result = store.put_schedule(context, new).await?;
     Ok(result.map_err(|refusal| refused(&name, refusal, quota.as_ref()))?)
 }
 
@@ -168,12 +158,5 @@ pub(crate) async fn delete(store: &dyn Scheduler, name: &str, types: Option<Type
 }
 
 fn refused(name: &str, refusal: ScheduleRefusal, quota: Option<&PatternQuota>) -> Failure {
-    let message = match (refusal, quota) {
-        (ScheduleRefusal::OverQuota, Some(PatternQuota { pattern, max })) => {
-            format!("there is no room for another schedule: `max_schedules` allows {max} for `{pattern}`")
-        }
-        (ScheduleRefusal::FromSettings, _) => format!("the schedule `{name}` is defined in a daemon's jobq.toml"),
-        _ => format!("the schedule name `{name}` is taken"),
-    };
-    Failure::new(Code::Conflict, message)
+    Failure::new(Code::Conflict, DeployError::schedule(name, refusal, quota).to_string())
 }

@@ -73,7 +73,7 @@ impl Daemon {
         let tenant_changes = tenants.changes();
         // The first requests need the tenants. If they can't be read yet, the pool reports that, and tries again.
         _ = tenants.refresh(&*store).await;
-        let keys = SecretKeys::of_environment()?;
+        let keys = SecretKeys::of(&startup.settings().variables)?;
         let (handlers, registry) = start_plugins(&settings, options.compiler.clone(), Approvals::Required)?;
         #[cfg(feature = "otlp")]
         let exporter = SpanExporter::of_environment()?;

@@ -1,5 +1,6 @@
 //! The state that request handlers share: the queue, the settings, and whether the daemon is stopping.
 
+use jobq_hosting::Deployer;
 use std::sync::Arc;
 
 use jobq_config::Settings;
@@ -17,6 +18,7 @@ use super::feed::Feed;
 use super::limits::capacity::Capacity;
 use super::limits::unsent::Unsent;
 use super::problem::Problem;
+use super::request::access::Client;
 use crate::api::addition::Addition;
 use crate::api::jobs::authorize::owners;
 use crate::api::jobs::change::Queue;
@@ -157,6 +159,25 @@ impl App {
     pub(super) fn tenants(&self) -> Result<TenantAdmin<'_>, Problem> {
         let plugins = &self.host()?.plugins;
         Ok(TenantAdmin { store: &*self.store, reads: &*self.reads, settings: self.settings(), plugins })
+    }
+
+    /// Reads the changes to the tenants that were made before this call, through any daemon.
+    pub(super) async fn refresh_tenants(&self) -> Result<(), StoreError> {
+        self.settings().worker.job_types.tenants.refresh(&*self.reads).await
+    }
+
+    /// Returns the client's access to the deployments.
+    pub(super) fn deployer<'a>(&'a self, client: &'a Client) -> Deployer<'a> {
+        let loader = self.host.as_ref().map(|host| &*host.deployments);
+        let settings = loader.map_or_else(|| self.settings(), Loader::settings);
+        Deployer { store: &*self.store, settings, types: client.types(), loader }
+    }
+
+    /// Tells this daemon's pool that a type has been deployed or deleted.
+    pub(super) fn deployment_changed(&self, job_type: &JobType) {
+        if let Some(host) = &self.host {
+            host.gate.changed(job_type);
+        }
     }
 
     /// Checks a client's `addition`, and returns the tenants that its write requires.

@@ -5,6 +5,7 @@ use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::response::{IntoResponse, Response};
 use jobq_config::Role;
+use jobq_queue::Digest;
 use jobq_queue::StoreError;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -27,7 +28,7 @@ pub(crate) struct Problem {
     /// The reason phrase of the HTTP status.
     title: &'static str,
     /// The HTTP status code.
-    status: u16,
+    pub(super) status: u16,
     /// A machine-readable error code, such as `bad_request`, `not_found` or `wrong_state`.
     code: &'static str,
     /// A human-readable description of the error.
@@ -53,6 +54,9 @@ struct Extensions {
     /// The job types in a claim that were refused.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     types: Vec<String>,
+    /// The SHA-256 of each file that a release has to include.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    missing_code: Vec<String>,
     /// The role that the request needs, if its token is missing or lacks that role.
     #[serde(skip_serializing_if = "Option::is_none")]
     role: Option<&'static str>,
@@ -149,6 +153,17 @@ impl Problem {
             return Err(self);
         }
         Ok(JobRefusal { status: self.status, detail: self.detail.into(), hint: self.hint.map(Into::into) })
+    }
+
+    /// Sets the `missing_code` member of the response.
+    pub(super) fn about_code(mut self, digests: &[Digest]) -> Self {
+        self.extensions.missing_code = digests.iter().map(ToString::to_string).collect();
+        self
+    }
+
+    pub(super) fn with_detail(self, mut detail: String) -> Self {
+        detail.truncate(detail.floor_char_boundary(MAX_DETAIL));
+        Self { detail: detail.into(), ..self }
     }
 
     /// Sets the `role` member of the response.

@@ -62,3 +62,12 @@ impl<T> IntoResponse for JsonOrEvents<T> {
         }
     }
 }
+
+/// The contents of a file.
+pub(crate) struct Binary(pub(super) Vec<u8>);
+
+impl IntoResponse for Binary {
+    fn into_response(self) -> Response {
+        self.0.into_response()
+    }
+}

@@ -18,8 +18,8 @@ use jobq_config::Role;
 use super::app::App;
 use super::handlers::{
     changes, daemons, dashboard, dead, deployments, enqueue, events, health, history, jobs, logs, metrics, plugins,
-    reloads, schedules, session, signals, status, steps, tenants, types, usage, watch, work, work_batch, work_steps,
-    work_waits, workers,
+    releases, reloads, schedules, session, signals, status, steps, tenants, types, usage, watch, work, work_batch,
+    work_steps, work_waits, workers,
 };
 use super::limits::capacity::Lane;
 use super::operation::signature::Signature;
@@ -330,7 +330,9 @@ fn changing(routes: Routes) -> Routes {
 /// The description of the `type` parameter of the routes that report on job types.
 const TYPE_FILTER: &str = "Only include this job type, or the types that match a pattern such as `acme.*`.";
 
-/// The routes that manage deployments and schedules.
+const TENANT: &str = "The tenant whose releases are meant. By default, they are the token's own.";
+
+/// The routes that manage releases, deployments and schedules.
 fn deploying(routes: Routes) -> Routes {
     let operation = |method, path, about| Operation::new(method, path, about).scoped().for_role(Role::Deploy);
     let loading = |method, path, about| operation(method, path, about).lane(|_| Lane::Deployment);
@@ -340,8 +342,26 @@ fn deploying(routes: Routes) -> Routes {
         "Deploy a handler with its settings and secrets; returns 200 if the type exists",
     )
     .details(details::DEPLOY)
+    .max_files(1)
     .query("dry_run", "Set to `true` to check and load the deployment without storing it.");
+    let release = loading(Method::POST, "/v1/releases", "Deploy several types and schedules in one transaction")
+        .details(details::RELEASE)
+        .max_files(4)
+        .query("dry_run", "Set to `true` to check and load the release without storing it.");
+    let roll_back =
+        loading(Method::POST, "/v1/releases/{release}/rollback", "Undo a release, given by its number or as `latest`")
+            .details(details::ROLL_BACK)
+            .query("tenant", TENANT)
+            .query("dry_run", "Set to `true` to see what would change.");
     routes
+        .get("/v1/releases", "List the latest releases", |it| it.scoped().query("tenant", TENANT), releases::list)
+        .add(release, releases::create)
+        .add(roll_back, releases::roll_back)
+        .add(
+            operation(Method::GET, "/v1/types/{type}/code", "Download the code of a deployed type")
+                .query("version", "The number of a stored version. Defaults to the newest."),
+            deployments::code,
+        )
         .add(operation(Method::GET, "/v1/deployments", "List deployed job types"), deployments::list)
         .add(deploy, deployments::deploy)
         .add(

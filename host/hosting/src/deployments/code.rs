@@ -1,72 +1,127 @@
-//! The code of a new version, which a request either sends or keeps.
+//! The code of a new version, which a request sends, keeps or names by its digest.
 
 use std::sync::Arc;
 
-use jobq_queue::{Deployment, DeploymentSpec, Digest};
+use jobq_queue::{CodeOwner, DeployedVersion, Deployment, DeploymentSpec, Digest};
 
+use super::deployer::Deployer;
 use super::error::DeployError;
 use super::language::CodeLanguage;
-use super::loader::Loader;
 
 /// Where the code of a new version comes from.
 pub enum DraftCode {
-    /// Keeps the newest version's code, which must be in this language.
-    Keep(CodeLanguage),
-    /// New code.
+    /// Keeps the newest version's code, which must be in this language if one is given. An external type has none.
+    Keep(Option<CodeLanguage>),
+    /// Code that the request has sent.
     Given {
-        /// The extension that the code would have as a file.
-        extension: String,
-        /// The contents of that file.
+        /// Its language.
+        language: CodeLanguage,
+        /// Its SHA-256.
+        digest: Digest,
+        /// The contents of its file.
         bytes: Arc<[u8]>,
     },
+    /// Code that a stored version uses. Its type must have the same owner, and be one that the caller may deploy.
+    Stored {
+        /// Its language.
+        language: CodeLanguage,
+        /// Its SHA-256.
+        digest: Digest,
+    },
+    /// The code of the version that is restored.
+    Of(Box<Deployment>),
 }
 
-impl DraftCode {
-    /// Returns the bytes of new code.
-    pub fn size(&self) -> usize {
-        match self {
-            Self::Keep(_) => 0,
-            Self::Given { bytes, .. } => bytes.len(),
-        }
-    }
-}
-
-/// The code of a new version. Code that is kept is read from the database only if it is needed.
-pub(super) struct Code<'a> {
-    pub(super) extension: &'a str,
+/// The code of a new version. Stored code is read from the database only if it is needed.
+#[derive(Clone)]
+pub(super) struct Code {
+    /// Empty if there is no code.
+    pub(super) extension: String,
     pub(super) digest: Digest,
-    pub(super) len: usize,
-    bytes: Bytes<'a>,
+    pub(super) len: u64,
+    pub(super) source: Source,
 }
 
-enum Bytes<'a> {
-    Given(&'a Arc<[u8]>),
-    Of(&'a Deployment),
+#[derive(Clone)]
+pub(super) enum Source {
+    Given(Arc<[u8]>),
+    Of(DeployedVersion),
+    /// The request has named code that the daemon doesn't have.
+    Missing,
+    /// The type is external.
+    None,
 }
 
-impl<'a> Code<'a> {
-    pub(super) fn of(draft: &'a DraftCode, newest: Option<&'a Deployment>) -> Result<Self, DeployError> {
-        match (draft, newest) {
-            (DraftCode::Given { extension, bytes }, _) => {
-                Ok(Self { extension, digest: Digest::of(bytes), len: bytes.len(), bytes: Bytes::Given(bytes) })
-            }
-            (DraftCode::Keep(language), Some(newest))
-                if *language == CodeLanguage::of_extension(&newest.spec.extension) =>
-            {
-                let DeploymentSpec { extension, code_digest, .. } = &newest.spec;
-                Ok(Self { extension, digest: *code_digest, len: newest.code_len as usize, bytes: Bytes::Of(newest) })
-            }
-            (DraftCode::Keep(_), _) => {
-                let message = "expected `source` or `source_base64`, because the type has no code in this language";
-                Err(DeployError::Invalid(message.to_owned()))
+impl Code {
+    /// Returns the code of an external type.
+    pub(super) fn none(draft: &DraftCode) -> Result<Self, DeployError> {
+        if !matches!(draft, DraftCode::Keep(None) | DraftCode::Of(_)) {
+            return Err(DeployError::Invalid(
+                "with `handler` set to `external`, a type has no `language` and no code".to_owned(),
+            ));
+        }
+        Ok(Self { extension: String::new(), digest: DeploymentSpec::NO_CODE, len: 0, source: Source::None })
+    }
+
+    fn of(Deployment { version, spec, code_len, .. }: &Deployment) -> Self {
+        let source = Source::Of(version.clone());
+        Self { extension: spec.extension.clone(), digest: spec.code_digest, len: *code_len, source }
+    }
+}
+
+impl Deployer<'_> {
+    /// Finds the code that `draft` refers to. `newest` is the type's newest version.
+    pub(super) async fn find_code(
+        &self,
+        draft: &DraftCode,
+        newest: Option<&Deployment>,
+        owner: &CodeOwner,
+    ) -> Result<Code, DeployError> {
+        match draft {
+            DraftCode::Given { language, digest, bytes } => Ok(Code {
+                extension: language.extension(bytes).to_owned(),
+                digest: *digest,
+                len: bytes.len() as u64,
+                source: Source::Given(bytes.clone()),
+            }),
+            DraftCode::Stored { language, digest } => self.stored_code(*language, *digest, owner).await,
+            DraftCode::Of(deployment) => Ok(Code::of(deployment)),
+            DraftCode::Keep(language) => {
+                let is_kept = |newest: &&Deployment| {
+                    CodeLanguage::of(&newest.spec).is_some_and(|own| language.is_none_or(|asked| asked == own))
+                };
+                let message = "expected `source`, `source_base64` or `code_sha256`, because the type has no code in \
+                               this language";
+                newest.filter(is_kept).map(Code::of).ok_or_else(|| DeployError::Invalid(message.to_owned()))
             }
         }
     }
 
-    pub(super) async fn read(&self, loader: &Loader) -> Result<Arc<[u8]>, DeployError> {
-        match self.bytes {
-            Bytes::Given(bytes) => Ok(bytes.clone()),
-            Bytes::Of(deployment) => loader.stored_code(deployment).await,
+    /// Code that only other owners or other callers' types use counts as missing, so that a digest reveals nothing.
+    async fn stored_code(
+        &self,
+        language: CodeLanguage,
+        digest: Digest,
+        owner: &CodeOwner,
+    ) -> Result<Code, DeployError> {
+        let versions = self.store.versions_with_code(owner.clone(), digest).await?;
+        if let Some(version) = versions.into_iter().find(|version| self.covers(version.job_type.as_str())) {
+            let stored = self.store.deployments(version.job_type).await?;
+            let is_same =
+                |it: &&Deployment| it.spec.code_digest == digest && CodeLanguage::of(&it.spec) == Some(language);
+            if let Some(deployment) = stored.iter().find(is_same) {
+                return Ok(Code::of(deployment));
+            }
         }
+        Ok(Code { extension: language.extension(&[]).to_owned(), digest, len: 0, source: Source::Missing })
+    }
+
+    pub(super) async fn read_code(&self, code: &Code) -> Result<Arc<[u8]>, DeployError> {
+        let stored = match &code.source {
+            Source::Given(bytes) => return Ok(bytes.clone()),
+            Source::Of(version) => self.store.deployed_code(version.job_type.clone(), version.digest).await?,
+            Source::Missing | Source::None => None,
+        };
+        stored.map(Arc::from).ok_or_else(|| DeployError::MissingCode(vec![code.digest]))
     }
 }

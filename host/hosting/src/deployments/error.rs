@@ -1,7 +1,7 @@
 //! Why a deployment is refused.
 
 use bytesize::ByteSize;
-use jobq_queue::{JobType, StoreError, TypePattern};
+use jobq_queue::{Digest, JobType, PatternQuota, ScheduleRefusal, StoreError, TypePattern};
 use jobq_sandbox::plugins::LoadFileError;
 use jobq_sandbox::{LoadError, ScriptError};
 use jobq_worker::Suspension;
@@ -60,7 +60,7 @@ pub enum DeployError {
         /// The ceiling's pattern.
         pattern: TypePattern,
         /// The size of the code, in bytes.
-        len: usize,
+        len: u64,
         /// The value of `max_code`, in bytes.
         max: usize,
     },
@@ -76,10 +76,10 @@ pub enum DeployError {
         max: u64,
     },
     /// The deployment has secrets, and the daemon has no key.
-    #[error("this daemon has no key for secrets, because JOBQ_SECRET_KEY is not set")]
+    #[error("there is no key for secrets, because JOBQ_SECRET_KEY is not set")]
     NoSecretKey,
     /// None of the daemon's keys opens the stored secrets.
-    #[error("the stored secrets were encrypted with a key that is not in this daemon's JOBQ_SECRET_KEY")]
+    #[error("the stored secrets were encrypted with a key that is not in JOBQ_SECRET_KEY")]
     WrongSecretKey,
     /// The code doesn't load. The message names the line.
     #[error("{0}")]
@@ -93,9 +93,27 @@ pub enum DeployError {
     /// The request's [`Precondition`](crate::Precondition) doesn't hold.
     #[error("the newest version of `{0}` is not the one that the request expects")]
     PreconditionFailed(JobType),
-    /// Other requests kept deploying the type first.
-    #[error("`{0}` is being changed by concurrent requests; try again")]
-    Contended(JobType),
+    /// Other requests kept changing the same types or schedules first.
+    #[error("concurrent requests keep changing the same types or schedules; try again")]
+    Contended,
+    /// The request names code by its SHA-256, but none of the caller's types has that code.
+    #[error("the request names code that isn't stored")]
+    MissingCode(Vec<Digest>),
+    /// A tenant has asked for an external type.
+    #[error("a tenant's types run in the sandbox, so they can't have `handler = \"external\"`")]
+    ExternalTenant,
+    /// A schedule may not be changed. The text says why.
+    #[error("{0}")]
+    Schedule(String),
+    /// The caller has no release with this number or, if no number is given, no release in effect.
+    #[error("there is no release {}", .0.map_or("to roll back".to_owned(), |number| number.to_string()))]
+    NoRelease(Option<u64>),
+    /// The release with this number can't be rolled back, for this reason.
+    #[error("release {0} can't be rolled back: {1}")]
+    NoRollback(u64, String),
+    /// One type of a release is refused.
+    #[error("`{0}` is refused: {1}")]
+    OfType(JobType, Box<Self>),
     /// The queue failed.
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -105,6 +123,28 @@ pub enum DeployError {
 const MAX_LOAD_ERROR: usize = 4 << 10;
 
 impl DeployError {
+    /// Says which type of a release the error concerns.
+    pub(super) fn about(self, job_type: &JobType) -> Self {
+        if matches!(self, Self::Store(_)) { self } else { Self::OfType(job_type.clone(), Box::new(self)) }
+    }
+
+    /// Returns the error without the name of its type, for a request that has only one type.
+    #[must_use]
+    pub fn without_type(self) -> Self {
+        if let Self::OfType(_, error) = self { *error } else { self }
+    }
+
+    /// Explains why the schedule `name` may not be changed. `quota` is the one that applies to it.
+    pub fn schedule(name: &str, refusal: ScheduleRefusal, quota: Option<&PatternQuota>) -> Self {
+        Self::Schedule(match (refusal, quota) {
+            (ScheduleRefusal::OverQuota, Some(PatternQuota { pattern, max })) => {
+                format!("there is no room for another schedule: `max_schedules` allows {max} for `{pattern}`")
+            }
+            (ScheduleRefusal::FromSettings, _) => format!("the schedule `{name}` is defined in a daemon's jobq.toml"),
+            _ => format!("the schedule name `{name}` is taken"),
+        })
+    }
+
     /// Converts the error of a load that could use `max_memory` bytes.
     pub(super) fn from_load(error: &LoadFileError, max_memory: usize) -> Self {
         // These errors would name the largest limit of any type, and advise an edit of jobq.toml.

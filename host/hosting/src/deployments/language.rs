@@ -1,5 +1,6 @@
 //! The languages in which a handler can be deployed.
 
+use jobq_queue::DeploymentSpec;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +27,11 @@ impl CodeLanguage {
             "py" | "pyz" => Self::Python,
             _ => Self::Wasm,
         }
+    }
+
+    /// Returns the language of a version's code, or `None` if it has none.
+    pub fn of(spec: &DeploymentSpec) -> Option<Self> {
+        if spec.has_code() { Some(Self::of_extension(&spec.extension)) } else { None }
     }
 
     /// Returns the extension that `code` would have as a plugin file.

@@ -22,11 +22,11 @@ use super::secrets::{Opened, SecretValues};
 use super::type_options::DeployedOptions;
 use crate::ceiling::Excess;
 
-/// Checks, stores and loads the deployments of one daemon.
+/// Loads the deployments of one daemon.
 pub struct Loader {
-    pub(super) store: Arc<dyn Store>,
-    pub(super) keys: SecretKeys,
-    pub(super) settings: ArcSwap<Settings>,
+    store: Arc<dyn Store>,
+    pub(super) keys: Arc<SecretKeys>,
+    settings: ArcSwap<Settings>,
     pub(super) sandbox: Arc<Sandbox>,
     pub(super) registry: Arc<Registry>,
     uploads: UploadLoader,
@@ -109,8 +109,11 @@ impl Resolved {
     pub(super) fn of(job_type: &JobType, spec: &DeploymentSpec, settings: &Settings) -> Result<Self, DeployError> {
         let tenant = settings.resolve(job_type.as_str()).tenant();
         let (pattern, ceiling) = ceiling(job_type, settings)?;
-        if !ceiling.allows_wasm && CodeLanguage::of_extension(&spec.extension) == CodeLanguage::Wasm {
+        if !ceiling.allows_wasm && CodeLanguage::of(spec) == Some(CodeLanguage::Wasm) {
             return Err(DeployError::NoWasm);
+        }
+        if tenant.is_some() && !spec.has_code() {
+            return Err(DeployError::ExternalTenant);
         }
         let DeployedOptions { options, unknown_imports, export, excesses, conflicts } =
             DeployedOptions::read(job_type, spec, settings)?;
@@ -153,7 +156,7 @@ impl Loader {
     ) -> Self {
         Self {
             store,
-            keys,
+            keys: Arc::new(keys),
             settings: ArcSwap::from_pointee(settings),
             sandbox,
             registry,
@@ -176,7 +179,7 @@ impl Loader {
     }
 
     /// Returns the keys that encrypt the secrets.
-    pub const fn keys(&self) -> &SecretKeys {
+    pub fn keys(&self) -> &SecretKeys {
         &self.keys
     }
 
@@ -220,8 +223,8 @@ impl Loader {
         if needed > input.max_memory as u64 {
             return Err(DeployError::needs_memory(input.max_memory));
         }
-        // The operator's dry run is kept, because `jobq deploy` follows it with the same deployment.
-        if purpose == Purpose::DryRun && resolved.tenant.is_some() {
+        // A dry run must not displace the handler that is serving.
+        if purpose == Purpose::DryRun {
             return Ok(version);
         }
 
@@ -240,7 +243,7 @@ impl Loader {
         Ok(version)
     }
 
-    pub(super) async fn stored_code(&self, deployment: &Deployment) -> Result<Arc<[u8]>, DeployError> {
+    async fn stored_code(&self, deployment: &Deployment) -> Result<Arc<[u8]>, DeployError> {
         let version = &deployment.version;
         let code = self.store.deployed_code(version.job_type.clone(), version.digest).await?;
         Ok(code.ok_or_else(|| DeployError::NoVersion(version.job_type.clone(), version.number))?.into())
@@ -263,5 +266,10 @@ impl DeploymentLoader for Loader {
             DeployError::Store(error) => LoadFailure::Store(error),
             error => LoadFailure::Unusable(error.to_string()),
         })
+    }
+
+    fn external_options(&self, Deployment { version, spec, .. }: &Deployment) -> Result<JobTypeOptions, String> {
+        let resolved = Resolved::of(&version.job_type, spec, &self.settings.load());
+        resolved.map(|resolved| resolved.options).map_err(|error| error.to_string())
     }
 }

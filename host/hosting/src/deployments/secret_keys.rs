@@ -3,6 +3,7 @@
 //! The cipher is ChaCha20-Poly1305 (RFC 8439), with a random nonce in front of the ciphertext. The job type is
 //! authenticated too, so that secrets which are copied to another type's row can't be decrypted.
 
+use jobq_config::Variables;
 use std::ffi::OsString;
 
 use jobq_config::Settings;
@@ -29,8 +30,8 @@ impl SecretKeys {
     /// # Errors
     ///
     /// Fails if the variable holds anything else.
-    pub fn of_environment() -> Result<Self, SecretKeyError> {
-        Self::parse(std::env::var_os("JOBQ_SECRET_KEY").unwrap_or_default())
+    pub fn of(variables: &Variables) -> Result<Self, SecretKeyError> {
+        Self::parse(variables.get("JOBQ_SECRET_KEY").map_err(|_| SecretKeyError)?.unwrap_or_default())
     }
 
     fn parse(value: OsString) -> Result<Self, SecretKeyError> {

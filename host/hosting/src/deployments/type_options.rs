@@ -13,12 +13,12 @@ use super::error::DeployError;
 use crate::ceiling::{Excess, ceiling_of_tenant, defaults_under, lower_to_ceiling, resolve_self};
 
 /// A deployment's options, without its secrets.
-pub struct DeployedOptions {
+pub(super) struct DeployedOptions {
     pub(super) options: JobTypeOptions,
     /// What happens if its code imports functions that jobq doesn't provide.
-    pub unknown_imports: UnknownImports,
+    pub(super) unknown_imports: UnknownImports,
     /// The typed export that its jobs call.
-    pub export: Option<String>,
+    pub(super) export: Option<String>,
     /// What had to be lowered to the ceiling.
     pub(super) excesses: Vec<Excess>,
     /// The values that don't fit together, which tightening a ceiling can cause.
@@ -31,7 +31,7 @@ impl DeployedOptions {
     /// # Errors
     ///
     /// An invalid key is an error even in a stored deployment, because the code must not run without its settings.
-    pub fn read(job_type: &JobType, spec: &DeploymentSpec, settings: &Settings) -> Result<Self, DeployError> {
+    pub(super) fn read(job_type: &JobType, spec: &DeploymentSpec, settings: &Settings) -> Result<Self, DeployError> {
         let name = job_type.as_str();
         let resolved = settings.resolve(name);
         let ceiling = match &resolved.owner {

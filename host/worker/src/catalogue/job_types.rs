@@ -202,6 +202,12 @@ impl JobTypes {
         self.patterns.iter()
     }
 
+    /// Returns the options in every `[jobs.NAME]` table, whether it is a type's or a pattern's.
+    pub fn tables_and_patterns(&self) -> impl Iterator<Item = (TypePattern, &JobTypeOptions)> {
+        let tables = self.tables().map(|(job_type, options)| (TypePattern::from(job_type), options));
+        tables.chain(self.patterns().map(|(pattern, ceiling)| (pattern.clone(), &*ceiling.options)))
+    }
+
     /// Returns the plans, by name.
     pub fn plans(&self) -> impl Iterator<Item = (&str, &Ceiling)> {
         self.plans.iter().map(|(name, plan)| (name.as_str(), plan))

@@ -1,5 +1,6 @@
 //! The deployed types that are active in a pool, as its tasks share them.
 
+use super::external::ExternalDeployments;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -45,6 +46,7 @@ pub(crate) struct DeployedTypes {
     state: Mutex<State>,
     /// Notified when a type begins or ceases to be served.
     changes: watch::Sender<()>,
+    pub(crate) external: ExternalDeployments,
     /// Notified when a type has to be loaded again.
     pub(super) outdated: Notify,
 }
@@ -66,7 +68,12 @@ impl DeployedTypes {
             backlog: Backlog::Unknown,
             last_claim: Instant::now(),
         };
-        Self { state: Mutex::new(state), changes: watch::Sender::default(), outdated: Notify::new() }
+        Self {
+            state: Mutex::new(state),
+            changes: watch::Sender::default(),
+            external: ExternalDeployments::default(),
+            outdated: Notify::new(),
+        }
     }
 
     /// Returns the loaded version of a type.
@@ -115,6 +122,7 @@ impl DeployedTypes {
 
     /// Stops serving a type until it has been loaded again.
     pub(crate) fn outdate(&self, job_type: &JobType) {
+        self.external.forget(job_type);
         {
             let mut state = self.state.lock();
             state.outdated.insert(job_type.clone());

@@ -40,6 +40,12 @@ pub(super) async fn load(
     let Some(newest) = newest else {
         return unusable(PluginState::Missing, "it is not deployed".to_owned());
     };
+    if !newest.spec.has_code() {
+        return match loader.external_options(newest) {
+            Ok(_) => unusable(PluginState::External, "external workers run it".to_owned()),
+            Err(reason) => unusable(PluginState::Broken, reason),
+        };
+    }
     let loaded = match loader.load(newest).await {
         Ok(loaded) => loaded,
         Err(LoadFailure::Unusable(reason)) => return unusable(PluginState::Broken, reason),

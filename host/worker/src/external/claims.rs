@@ -15,6 +15,7 @@ use super::attempts::end;
 use super::wait_queue::{Line, Lines};
 use crate::attempt::end::unreadable_payload;
 use crate::attempt::record;
+use crate::deployments::external::{DeployedAs, ExternalVersion};
 use crate::machine::external_isolation::{self, Handover};
 use crate::state::PoolState;
 use crate::{JobTypeOptions, WorkerOptions};
@@ -218,14 +219,18 @@ impl ExternalClaims {
     async fn poll(&self, wanted: &Wanted, line: &Line) -> Result<Polled, StoreError> {
         let want = |job_type: &JobType| Want { job_type: job_type.clone(), slots: wanted.limit, ahead: 0 };
         let options = self.options_with_stored_limits(wanted).await;
-        let wants: Vec<Want> = claimable_types(wanted, &options).map(want).collect();
+        let deployed = self.deployed_versions(wanted).await?;
+        let claimable = claimable_types(wanted, &options).chain(deployed.iter().map(|version| &version.job_type));
+        let wants: Vec<Want> = claimable.map(want).collect();
         let asked_for = wants.len();
+        let mut rules = options.job_types.rules(&wanted.types);
+        rules.extend(deployed.iter().map(|version| (version.job_type.clone(), version.options.rules())));
         let claim = Claim {
             turns: Turns::default(),
             wants,
             slots: wanted.limit,
             lease: options.lease,
-            rules: Arc::new(options.job_types.rules(&wanted.types)),
+            rules: Arc::new(rules),
             worker: wanted.name_for_claim(),
             changes: self.pool.wakeups.writes(),
         };
@@ -238,7 +243,7 @@ impl ExternalClaims {
         // finishes and unclaims the jobs.
         self.pool.attempts.spawn(async move {
             let _permit = permit;
-            drop(reply.send(grant(pool, claim).await));
+            drop(reply.send(grant(pool, claim, deployed).await));
         });
         let (granted, claims, handover) = reply_rx.await.unwrap_or(Err(StoreError::Closed)).inspect_err(|error| {
             self.pool.health.give_up_if_fatal(error);
@@ -258,6 +263,17 @@ impl ExternalClaims {
         Ok(Polled::Empty { pause })
     }
 
+    /// Returns the versions of the wanted types that are deployed as external.
+    async fn deployed_versions(&self, wanted: &Wanted) -> Result<Vec<Arc<ExternalVersion>>, StoreError> {
+        let mut versions = Vec::new();
+        for job_type in &wanted.types {
+            if let DeployedAs::External(version) = self.pool.deployed_as(job_type).await? {
+                versions.push(version);
+            }
+        }
+        Ok(versions)
+    }
+
     /// Returns the pool's options, once the limits that they give the wanted types are in the queue.
     async fn options_with_stored_limits(&self, wanted: &Wanted) -> Arc<WorkerOptions> {
         let shared = &self.pool.shared;
@@ -272,7 +288,8 @@ impl ExternalClaims {
     }
 }
 
-/// Returns the wanted types that are external and in service. A reload can change that while a worker waits.
+/// Returns the wanted types that the settings make external, and that are in service. A reload can change that while a
+/// worker waits.
 fn claimable_types<'a>(wanted: &'a Wanted, options: &'a WorkerOptions) -> impl Iterator<Item = &'a JobType> {
     wanted.types.iter().filter(|job_type| {
         let type_options = options.job_types.resolve(job_type.as_str()).options;
@@ -282,8 +299,12 @@ fn claimable_types<'a>(wanted: &'a Wanted, options: &'a WorkerOptions) -> impl I
 
 /// Claims jobs for a worker. Two kinds of claimed jobs aren't passed on to the worker: a job that has missed its start
 /// deadline is cancelled, and a job whose payload isn't UTF-8 has its attempt recorded as failed. Others may be
-/// withheld to isolate a suspect.
-async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims, Handover), StoreError> {
+/// withheld to isolate a suspect, or because their version among `deployed` has been replaced.
+async fn grant(
+    pool: Arc<PoolState>,
+    claim: Claim,
+    deployed: Vec<Arc<ExternalVersion>>,
+) -> Result<(Granted, Claims, Handover), StoreError> {
     let worker = claim.worker.clone();
     let mut claims = pool.store.claim(claim).await?;
     pool.health.claimed(&claims);
@@ -296,8 +317,12 @@ async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims, H
     let jobs = std::mem::take(&mut claims.jobs);
     let leases: Vec<Lease> = jobs.iter().map(|job| job.lease.clone()).collect();
     // The worker's attempts are read after the claim, so that of two concurrent claims at least one sees the other.
-    let read = tokio::try_join!(pool.store.lease_states(leases.clone()), pool.store.attempts_of_same_worker(worker));
-    let (states, mut other) = match read {
+    let read = tokio::try_join!(
+        pool.store.lease_states(leases.clone()),
+        pool.store.attempts_of_same_worker(worker),
+        pool.deployed.external.replaced(&*pool.store, &deployed, &jobs)
+    );
+    let (states, mut other, replaced) = match read {
         Ok(read) => read,
         Err(error) => {
             record::unclaim(&pool, leases).await;
@@ -308,7 +333,15 @@ async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims, H
     for (mut claimed, state) in jobs.into_iter().zip(states) {
         // A lease that is already over belongs to a job that was cancelled right after the claim.
         let LeaseState::Held(held) = state else { continue };
-        if claimed.is_expired(job_types.resolve(claimed.job_type.as_str()).options.start_within) {
+        if replaced.contains(&claimed.job_type) {
+            record::unclaim(&pool, vec![claimed.lease]).await;
+            continue;
+        }
+        let start_within = match deployed.iter().find(|version| version.job_type == claimed.job_type) {
+            Some(version) => version.options.start_within,
+            None => job_types.resolve(claimed.job_type.as_str()).options.start_within,
+        };
+        if claimed.is_expired(start_within) {
             record::expire(&pool, &claimed).await;
             continue;
         }

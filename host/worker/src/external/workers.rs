@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use jobq_queue::{
-    AttemptWrite, ExternalWorker, HeldJob, Lease, LeaseState, LogLine, LogSource, NewJob, Outcome, Progress,
+    AttemptWrite, ExternalWorker, HeldJob, JobType, Lease, LeaseState, LogLine, LogSource, NewJob, Outcome, Progress,
     StoreError, Timestamp, WriteContext,
 };
 use jobq_sandbox::GuestOutcome;
@@ -18,6 +18,7 @@ use super::attempts::{end, note_error};
 use super::claims::{ExternalClaims, ExternalJob, Wanted};
 use crate::attempt::outbox::inherit_trace;
 use crate::attempt::room;
+use crate::deployments::external::DeployedAs;
 use crate::machine::steps::replay;
 use crate::state::PoolState;
 use crate::{JobTypeOptions, WorkerOptions};
@@ -122,6 +123,15 @@ impl ExternalWorkers {
         let claimed = self.claims.wait(wanted, changes).await;
         self.pool.demand.asked(&wanted.worker, &wanted.types, self.pool.store.now());
         claimed
+    }
+
+    /// Looks up a type that the settings don't make external.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the store does.
+    pub async fn deployed_as(&self, job_type: &JobType) -> Result<DeployedAs, StoreError> {
+        self.pool.deployed_as(job_type).await
     }
 
     /// Returns the workers that have recently asked this daemon for jobs.

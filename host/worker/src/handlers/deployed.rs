@@ -19,6 +19,13 @@ pub trait DeploymentLoader: Send + Sync + 'static {
     ///
     /// See [`LoadFailure`].
     async fn load(&self, deployment: &Deployment) -> Result<LoadedDeployment, LoadFailure>;
+
+    /// Returns the options of a `deployment` that has no code, under the current settings.
+    ///
+    /// # Errors
+    ///
+    /// Says why its jobs can't be given to external workers.
+    fn external_options(&self, deployment: &Deployment) -> Result<JobTypeOptions, String>;
 }
 
 /// Why a deployment wasn't loaded.

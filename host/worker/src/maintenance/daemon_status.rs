@@ -74,13 +74,13 @@ pub(crate) async fn publish(
                 Err(error) => errors.failed(&pool, "publish the status of this daemon", &error),
             }
         }
+        let has_external_types = daemon.plugins.iter().any(|report| report.state == PluginState::External);
         pass_on(&pool, status);
 
         // External workers come and go without writing to the queue, so a daemon with external types checks at every
         // interval.
-        let has_external = options.borrow().job_types.external().next().is_some();
         let refresh_at = match &published {
-            Some((_, at)) if !has_external => Some(*at + REFRESH),
+            Some((_, at)) if !has_external_types => Some(*at + REFRESH),
             _ => None,
         };
         // Wake up when the handlers, the pool's health or the settings change, because each of them affects the status.
@@ -161,7 +161,14 @@ fn current_status(pool: &PoolState, load: &Load, started_at: Timestamp) -> Annou
     plugins.retain(|plugin| {
         options.types.includes(&plugin.job_type) && !options.job_types.resolve(&plugin.job_type).options.is_external
     });
-    add_deployed(&mut plugins, pool.deployed.report(options, started_at));
+    let mut deployed = pool.deployed.report(options, started_at);
+    for report in deployed.iter_mut().filter(|report| report.state == PluginState::External) {
+        if let Ok(job_type) = JobType::parse(&report.job_type) {
+            *report =
+                PluginReport { source: PluginSource::Deployment, ..external(pool, options, &job_type, started_at) };
+        }
+    }
+    add_deployed(&mut plugins, deployed);
     plugins.extend(options.job_types.external().map(|job_type| external(pool, options, job_type, started_at)));
     let limits = defined_limits(options, &plugins, &*pool.handlers);
     settings.limited_types = limits.keys().map(ToString::to_string).collect();

@@ -11,6 +11,9 @@ pub(crate) mod reloads;
 pub(crate) mod shared_settings;
 pub(crate) mod wakeups;
 
+use crate::deployments::external::DeployedAs;
+use jobq_queue::JobType;
+use jobq_queue::StoreError;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
@@ -61,6 +64,11 @@ pub(crate) struct PoolState {
 }
 
 impl PoolState {
+    /// Looks up what a type is deployed as, for an external worker that asks for it.
+    pub(crate) async fn deployed_as(&self, job_type: &JobType) -> Result<DeployedAs, StoreError> {
+        self.deployed.external.find(&*self.store, &*self.handlers, self.job_types.load_full(), job_type).await
+    }
+
     pub(crate) fn new(
         store: Arc<dyn Store>,
         handlers: Arc<dyn Handlers>,

@@ -1,6 +1,8 @@
 //! Job types as JSON: their job counts, limits and plugin versions.
 
-use std::collections::{BTreeMap, BTreeSet};
+use jobq_queue::CodeOwner;
+use jobq_queue::DeploymentSpec;
+use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use jobq_config::Settings;
@@ -83,7 +85,8 @@ pub struct TypeFacts {
     pub daemons: Vec<Daemon>,
     /// The newest plugin version of each type.
     versions: BTreeMap<String, VersionRecord>,
-    deployed: BTreeSet<String>,
+    /// The deployed types, each with whether it is external.
+    deployed: BTreeMap<String, bool>,
     /// The pauses and limits of each job type.
     pub states: TypeStates,
 }
@@ -98,7 +101,9 @@ impl TypeFacts {
         versions.sort_by_key(|version| version.activated_at);
         let versions = versions.into_iter().map(|version| (version.job_type.clone(), version)).collect();
         let deployed = store.deployed_types(TypePattern::any()).await?;
-        let deployed = deployed.iter().map(|version| version.job_type.to_string()).collect();
+        let external = store.versions_with_code(CodeOwner::Operator, DeploymentSpec::NO_CODE).await?;
+        let deployed =
+            deployed.iter().map(|version| (version.job_type.to_string(), external.contains(version))).collect();
         Ok(Self { now: store.now(), types, daemons, versions, deployed, states: store.types().await? })
     }
 }
@@ -108,7 +113,7 @@ impl TypeObject {
     pub fn all(facts: &TypeFacts, settings: &Settings) -> Vec<Self> {
         let mut types: BTreeMap<String, TypeOverview> = BTreeMap::new();
         let reported = facts.daemons.iter().flat_map(|daemon| &daemon.plugins).map(|plugin| &plugin.job_type);
-        for name in reported.chain(&facts.deployed).filter(|name| !name.ends_with('*')) {
+        for name in reported.chain(facts.deployed.keys()).filter(|name| !name.ends_with('*')) {
             types.insert(name.clone(), TypeOverview::default());
         }
         for overview in &facts.types {
@@ -134,8 +139,8 @@ impl TypeObject {
             oldest_due: overview.oldest_due.map(Instant),
             digest: newest.map(|version| version.digest.to_string()),
             paused_at: facts.states.pause_of(&name).map(|pause| Instant(pause.since)),
-            external: settings.resolve(&name).options.is_external,
-            deployed: facts.deployed.contains(&name),
+            external: settings.resolve(&name).options.is_external || facts.deployed.get(&name) == Some(&true),
+            deployed: facts.deployed.contains_key(&name),
             unserved: if overview.oldest_due.is_some() {
                 unserved(&name, &facts.daemons, settings, facts.now)
             } else {

@@ -89,8 +89,8 @@ impl ParsedJobs {
 ///
 /// # Errors
 ///
-/// Fails if the body is malformed, a job is of a type that the caller may not use, or there are over `max_jobs` jobs or,
-/// unless the command line has opened the database itself, 500,000 tags and dependencies.
+/// Fails if the body is malformed, a job is of a type that the caller may not use, or there are over `max_jobs` jobs
+/// or, unless the command line has opened the database itself, 500,000 tags and dependencies.
 pub fn parse(
     body: &[u8],
     format: Format,

@@ -166,8 +166,8 @@ impl Change {
         }
     }
 
-    /// Changes the jobs `ids`. Returns the state that each was in, or why it wasn't changed, in the same order. An error
-    /// names other jobs and stored steps only if `may_read` is true.
+    /// Changes the jobs `ids`. Returns the state that each was in, or why it wasn't changed, in the same order. An
+    /// error names other jobs and stored steps only if `may_read` is true.
     ///
     /// # Errors
     ///

@@ -100,7 +100,8 @@ impl JobFilter {
         single.chain(tag.iter().map(|(name, value)| ("tag", format!("{name}={value}")))).collect()
     }
 
-    /// Returns the statuses that `status` selects, and what the jobs must be waiting for if it is `suspended` or `stuck`.
+    /// Returns the statuses that `status` selects, and what the jobs must be waiting for if it is `suspended` or
+    /// `stuck`.
     fn states(&self) -> Result<(Vec<Status>, Option<Waiting>), Failure> {
         let is_named = |(waiting, _): &(Waiting, Status)| self.status.iter().any(|word| word == waiting.as_str());
         let Some((waiting, within)) = NARROW_STATES.into_iter().find(is_named) else {
@@ -123,6 +124,9 @@ impl JobFilter {
         }
         if self.by.is_some() && self.since.is_none() && self.until.is_none() {
             return Err(Failure::usage("`by` requires `since` or `until`"));
+        }
+        if self.r#type.as_ref().is_some_and(|job_type| job_type.contains(',')) {
+            return Err(Failure::usage("a filter takes one type, and not a list").hint("omit it to select every type"));
         }
         let (states, narrowed) = self.states()?;
         let digest = self.digest.as_deref().map(DigestPrefix::parse).transpose();

@@ -31,7 +31,8 @@ pub struct Jobs {
     pub jobs: Vec<ListedJob>,
     /// The `cursor` for the next page; `null` on the last page.
     pub next: Option<String>,
-    /// The number of jobs that this request scanned; 0 if the filter only uses status and type, or the token is limited.
+    /// The number of jobs that this request scanned; 0 if the filter only uses status and type, or the token is
+    /// limited.
     pub searched: usize,
     /// How far the search got before it timed out, as a value of the sort column; otherwise `null`.
     pub searched_to: Option<Instant>,

@@ -1,5 +1,5 @@
-//! Manual changes to jobs: `PATCH` and `DELETE` of a job, retries and cancellations, of one job, of several ids, or of all
-//! that match a filter.
+//! Manual changes to jobs: `PATCH` and `DELETE` of a job, retries and cancellations, of one job, of several ids, or of
+//! all that match a filter.
 
 use std::num::NonZeroU32;
 use std::sync::Arc;

@@ -13,6 +13,7 @@ pub(crate) mod jobs;
 pub(crate) mod logs;
 pub(crate) mod metrics;
 pub(crate) mod plugins;
+pub(crate) mod releases;
 pub(crate) mod reloads;
 pub(crate) mod schedules;
 pub(crate) mod session;

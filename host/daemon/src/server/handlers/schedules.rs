@@ -1,5 +1,7 @@
 //! `/v1/schedules`: recurring jobs.
 
+use jobq_config::Settings;
+use jobq_queue::ScheduleSpec;
 use std::sync::Arc;
 
 use axum::Json;
@@ -68,17 +70,10 @@ pub(crate) async fn put(
 ) -> Result<Created<ScheduleObject>, Problem> {
     let is_dry_run = parameters.flag("dry_run")?;
     parameters.end()?;
-    check_name(&client, &name)?;
-    client.check_type(&fields.r#type)?;
     let settings = app.settings();
-    let spec = fields.spec(&name, &settings)?;
+    let spec = spec(&name, &fields, &client, &settings)?;
     let context = author.to_add(&app, &client, &Addition::of_schedule(&spec)).await?;
-    let job_type = JobType::parse(&spec.job_type).map_err(|error| Problem::bad_request(error.to_string()))?;
-    if !app.is_known(&job_type).await? {
-        return Err(
-            Problem::not_found(format!("`{job_type}` has no handler")).hint("check its name, or deploy it first")
-        );
-    }
+    require_handler(&app, &spec).await?;
 
     if is_dry_run {
         let schedule =
@@ -91,6 +86,27 @@ pub(crate) async fn put(
     let schedule =
         schedule.ok_or_else(|| Problem::not_found(format!("the schedule `{name}` has just been deleted")))?;
     Ok(Created { is_new, object: ScheduleObject::new(schedule, app.store.now()) })
+}
+
+/// Validates a schedule, and checks that the client may set it.
+pub(super) fn spec(
+    name: &str,
+    fields: &ScheduleFields,
+    client: &Client,
+    settings: &Settings,
+) -> Result<ScheduleSpec, Problem> {
+    check_name(client, name)?;
+    client.check_type(&fields.r#type)?;
+    Ok(fields.spec(name, settings)?)
+}
+
+/// Refuses a schedule whose type has no handler.
+pub(super) async fn require_handler(app: &App, spec: &ScheduleSpec) -> Result<(), Problem> {
+    let job_type = JobType::parse(&spec.job_type).map_err(|error| Problem::bad_request(error.to_string()))?;
+    if app.is_known(&job_type).await? {
+        return Ok(());
+    }
+    Err(Problem::not_found(format!("`{job_type}` has no handler")).hint("check its name, or deploy it first"))
 }
 
 /// Deletes a schedule. The jobs that it has enqueued are kept.

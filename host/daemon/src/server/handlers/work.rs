@@ -14,7 +14,7 @@ use jobq_queue::{Id, JobType, Store, StoreError};
 use jobq_sandbox::plugins::PluginTypes;
 use jobq_sandbox::table_of;
 use jobq_worker::authorization::Caller;
-use jobq_worker::{ExternalJob, LeaseEndReason, Report, Reported, Wanted};
+use jobq_worker::{DeployedAs, ExternalJob, LeaseEndReason, Report, Reported, Wanted};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -148,7 +148,7 @@ pub(crate) async fn claim(
 ) -> Result<Paged<WorkJobs>, Problem> {
     let wait = parameters.parsed("wait", parse::duration)?.unwrap_or_default().min(MAX_WAIT);
     parameters.end()?;
-    let wanted = wanted(body, wait, &client, &app.settings())?;
+    let wanted = wanted(body, wait, &client, &app).await?;
     if app.stopping.is_cancelled() {
         return Err(Problem::unavailable("this daemon is stopping and accepts no claims", 1));
     }
@@ -190,7 +190,7 @@ impl LaterPages for LaterJobs {
     }
 }
 
-fn wanted(body: ClaimBody, wait: Duration, client: &Client, settings: &Settings) -> Result<Wanted, Problem> {
+async fn wanted(body: ClaimBody, wait: Duration, client: &Client, app: &App) -> Result<Wanted, Problem> {
     let limit = body.max.unwrap_or(1);
     if !(1..=MAX_JOBS).contains(&limit) {
         return Err(Problem::bad_request(format!("`max` is {limit}: expected 1 to {MAX_JOBS}")));
@@ -205,18 +205,18 @@ fn wanted(body: ClaimBody, wait: Duration, client: &Client, settings: &Settings)
             format!("`worker` is not a valid name: expected at most {MAX_NAME} characters and no control characters");
         return Err(Problem::bad_request(detail));
     }
-    let types = claimable_types(&body.types, client, settings)?;
+    let types = claimable_types(&body.types, client, app).await?;
     Ok(Wanted { types: types.into_iter().collect(), limit, worker, owner: client.name().map(str::to_owned), wait })
 }
 
 /// Checks that the client may claim each of the types in `names`. The error explains the first type that is refused,
 /// and lists every refused type.
-fn claimable_types(names: &[String], client: &Client, settings: &Settings) -> Result<BTreeSet<JobType>, Problem> {
+async fn claimable_types(names: &[String], client: &Client, app: &App) -> Result<BTreeSet<JobType>, Problem> {
     let mut types = BTreeSet::new();
     let mut refused = Vec::new();
     let mut first_problem = None;
     for name in names {
-        match client.check_type(name).and_then(|()| external(name, client, settings)) {
+        match external(name, client, app).await? {
             Ok(job_type) => {
                 types.insert(job_type);
             }
@@ -232,25 +232,44 @@ fn claimable_types(names: &[String], client: &Client, settings: &Settings) -> Re
     }
 }
 
-/// Checks that a type is configured for external workers.
-fn external(name: &str, client: &Client, settings: &Settings) -> Result<JobType, Problem> {
-    let job_type = JobType::parse(name).map_err(|error| Problem::bad_request(error.to_string()))?;
-    let resolved = settings.resolve(name);
-    if resolved.options.is_external {
-        return Ok(job_type);
+/// Checks that the client may claim a type, and that it is configured or deployed for external workers. The outer error
+/// says that this couldn't be found out.
+async fn external(name: &str, client: &Client, app: &App) -> Result<Result<JobType, Problem>, Problem> {
+    let job_type = match client.covered_type(name) {
+        Ok(job_type) => job_type,
+        Err(problem) => return Ok(Err(problem)),
+    };
+    let settings = app.settings();
+    if settings.resolve(name).options.is_external {
+        return Ok(Ok(job_type));
     }
+    Ok(match app.host()?.external.deployed_as(&job_type).await? {
+        DeployedAs::External(_) => Ok(job_type),
+        DeployedAs::Unusable(reason) => Err(Problem::bad_request(format!("`{name}` is out of service: {reason}"))),
+        DeployedAs::Sandboxed => {
+            Err(Problem::bad_request(format!("jobs of type `{name}` are run by a deployment in the daemon"))
+                .hint("to run them in external workers, deploy the type with `handler = \"external\"`"))
+        }
+        DeployedAs::Nothing => Err(not_external(name, client, &settings)),
+    })
+}
+
+/// Explains why a type that isn't deployed can't be claimed.
+fn not_external(name: &str, client: &Client, settings: &Settings) -> Problem {
+    let resolved = settings.resolve(name);
     let table = table_of(name);
     if resolved.handler(&PluginTypes::read(&settings.plugins)).is_declared() {
         let problem = Problem::bad_request(format!("jobs of type `{name}` are run by a plugin in the daemon"));
-        return Err(problem
-            .hint(format!("to run them in external workers, set `handler = \"external\"` in {table} of jobq.toml")));
+        return problem
+            .hint(format!("to run them in external workers, set `handler = \"external\"` in {table} of jobq.toml"));
     }
     let problem = Problem::bad_request(format!("unknown job type `{name}`"));
     let external = settings.worker.job_types.external().map(JobType::as_str).filter(|name| client.covers(name));
-    Err(match suggest::closest(name, external) {
+    match suggest::closest(name, external) {
         Some(near) => problem.hint(format!("did you mean `{near}`?")),
+        None if resolved.ceiling().is_some() => problem.hint("deploy it with `handler = \"external\"`"),
         None => problem.hint(format!("add {table} with `handler = \"external\"` to jobq.toml")),
-    })
+    }
 }
 
 /// A request to renew leases.
@@ -429,10 +448,12 @@ pub(crate) struct CompleteBody {
 }
 
 /// Returns the maximum size in bytes of a request that completes an attempt. This is the highest `max_result` of any
-/// external job type, plus the size limit for follow-up jobs.
+/// external job type or pattern, plus the size limit for follow-up jobs.
 pub(crate) fn max_completion(settings: &Settings) -> usize {
     let job_types = &settings.worker.job_types;
-    let result = job_types.external().map(|name| job_types.resolve(name.as_str()).options.limits.max_result).max();
+    let external = job_types.external().map(|name| job_types.resolve(name.as_str()).options);
+    let ceilings = job_types.patterns().map(|(_, ceiling)| &ceiling.options);
+    let result = external.chain(ceilings).map(|options| options.limits.max_result).max();
     result.unwrap_or(job_types.defaults().limits.max_result).saturating_add(max_follow_ups(settings))
 }
 

@@ -183,3 +183,17 @@ erased. A daemon without tokens refuses every request about tenants.";
 pub(in crate::server) const ERASE_TENANT: &str = "\
 Deletes the tenant with its jobs, code, secrets and schedules, and responds once they are gone. If the request or the \
 daemon fails first, the daemons finish the erasure by themselves. Until then, the tenant has `erasing` set.";
+
+pub(crate) const RELEASE: &str = "\
+Each type is described as for `PUT /v1/types/{type}`, and each schedule as for `PUT /v1/schedules/{name}`. The daemon \
+checks and loads all of them, and then stores either all or none. Attempts that start afterwards use the new versions. \
+The status is 200 if nothing had to change.
+
+To send each file only once, name it with `code_sha256` and leave `code` empty. If the response is 409 with the code \
+`missing_code`, repeat the request with the files that it lists. One release may have four times `max_code` of them.";
+
+pub(crate) const ROLL_BACK: &str = "\
+Stores a release that restores the types and schedules which that one changed, with their secrets, and removes those \
+which it added. `latest` is the newest release that isn't a rollback and hasn't been rolled back.
+
+The status is 409 if a later release has changed the same types or schedules, or an earlier version is no longer stored.";

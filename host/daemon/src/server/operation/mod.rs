@@ -73,7 +73,14 @@ impl Operation {
             status: 200,
             may_be_withheld: false,
             limits_lock_wait: false,
-            policy: Policy { role: Some(role), is_scoped: false, lane: |_| Lane::Ordinary, max_body: None, when_full },
+            policy: Policy {
+                role: Some(role),
+                is_scoped: false,
+                lane: |_| Lane::Ordinary,
+                max_body: None,
+                max_files: 0,
+                when_full,
+            },
         }
     }
 
@@ -102,6 +109,11 @@ impl Operation {
     /// [`MIN_BODY_LIMIT`] if that is larger.
     pub(super) fn max_body(self, limit: fn(&Settings) -> usize) -> Self {
         Self { policy: Policy { max_body: Some(limit), ..self.policy }, ..self }
+    }
+
+    /// Leaves room in the body for this many files of the largest size that the client may deploy.
+    pub(super) fn max_files(self, max_files: usize) -> Self {
+        Self { policy: Policy { max_files, ..self.policy }, ..self }
     }
 
     /// Declares that a client can repeat the request and get the same response, even though its method isn't safe. A

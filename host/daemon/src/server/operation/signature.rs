@@ -6,6 +6,7 @@
 //! The `aide` crate uses the same technique, but has a single schema generator. jobq needs two, because requests and
 //! responses differ in which fields are required. `utoipa` would need each response declared by hand.
 
+use crate::server::response::Binary;
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
@@ -141,6 +142,12 @@ impl Output for NoContent {
 impl Output for Events {
     fn describe(operation: Operation) -> Operation {
         operation.responds_with_text("text/event-stream")
+    }
+}
+
+impl Output for Binary {
+    fn describe(operation: Operation) -> Operation {
+        operation.responds_with_text("application/octet-stream")
     }
 }
 

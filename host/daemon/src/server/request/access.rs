@@ -1,5 +1,6 @@
 //! Authorisation: the roles and job types of a request's token.
 
+use jobq_queue::JobType;
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
@@ -37,6 +38,12 @@ pub(crate) enum Client {
 }
 
 impl Client {
+    /// Parses the name of a job type that the client may act on.
+    pub(crate) fn covered_type(&self, name: &str) -> Result<JobType, Problem> {
+        self.check_type(name)?;
+        JobType::parse(name).map_err(|error| Problem::bad_request(error.to_string()))
+    }
+
     /// Identifies the client that sent these headers from `peer`.
     ///
     /// If no tokens are configured, only local clients get access, and remote clients are `Anonymous`. This matters
@@ -170,6 +177,16 @@ impl Client {
             return Ok(());
         }
         Err(lacking(name, "types", format!("the token `{name}` may not use the job type `{job_type}`")))
+    }
+
+    /// Refuses to change deployments if the daemon has no tokens. Any local process could otherwise run code with the
+    /// grants of a ceiling.
+    pub(crate) fn check_may_deploy(&self) -> Result<(), Problem> {
+        if *self != Self::Anyone {
+            return Ok(());
+        }
+        let problem = Problem::forbidden("deploying over HTTP is off, because this daemon has no tokens");
+        Err(problem.hint("create one with `jobq token new NAME --role deploy`"))
     }
 
     /// Refuses a client that is limited to some job types.

@@ -32,6 +32,8 @@ pub(crate) struct Policy {
     pub(crate) lane: fn(&Parts) -> Lane,
     /// Returns the maximum size of the body in bytes. If this is `None`, the body isn't read.
     pub(crate) max_body: Option<fn(&Settings) -> usize>,
+    /// How many files of code the body may have. If there are any, the ceilings' `max_code` replaces `max_body`.
+    pub(crate) max_files: usize,
     /// What happens to a large response if there is no memory for it.
     pub(crate) when_full: WhenFull,
 }
@@ -106,8 +108,8 @@ async fn enter(
     body: Body,
 ) -> Result<(Body, Vec<Permit>), Problem> {
     let (bytes, memory) = match policy.max_body.map(|limit| limit(&app.settings())) {
-        Some(_) if lane == Lane::Deployment => {
-            body::read_deployment(body, &app.settings(), &app.capacity, client).await?
+        Some(_) if policy.max_files > 0 => {
+            body::read_deployment(body, policy.max_files, &app.settings(), &app.capacity, client).await?
         }
         Some(limit) => body::read(body, limit, &app.capacity, client.name()).await?,
         None => (Vec::new(), None),

@@ -21,6 +21,9 @@ use crate::server::problem::Problem;
 /// How long a client may take to send the first `UNMETERED` bytes of a body. It then gets the same time for the rest.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
+/// How long the rest of a deployment may take, unless it is a tenant's.
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(10 * 60);
+
 /// The number of bytes of a body that are read without reserving memory from [`Capacity`].
 const UNMETERED: usize = 128 << 10;
 
@@ -72,6 +75,17 @@ impl<T> RawBody<T> {
 /// Reads a body of at most `limit` bytes. If the body is longer than [`UNMETERED`] bytes, waits until memory for it can
 /// be reserved from `capacity` before reading the rest.
 pub(crate) async fn read(
+    body: Body,
+    limit: usize,
+    capacity: &Capacity,
+    token: Option<&str>,
+) -> Result<(Vec<u8>, Option<Permit>), Problem> {
+    read_within(TIMEOUT, body, limit, capacity, token).await
+}
+
+/// `timeout` applies to the bytes after the first [`UNMETERED`].
+async fn read_within(
+    timeout: Duration,
     mut body: Body,
     limit: usize,
     capacity: &Capacity,
@@ -85,31 +99,40 @@ pub(crate) async fn read(
 
     let mut bytes = Vec::new();
     let mut permit = None;
-    fill(&mut bytes, &mut body, UNMETERED.min(limit)).await?;
+    fill(&mut bytes, &mut body, UNMETERED.min(limit), TIMEOUT).await?;
     if bytes.len() > UNMETERED && bytes.len() <= limit {
         let expected = declared.unwrap_or(limit);
         permit = Some(capacity.buffer(token, expected).await);
         bytes.reserve_exact(expected.saturating_sub(bytes.len()));
-        fill(&mut bytes, &mut body, limit).await?;
+        fill(&mut bytes, &mut body, limit, timeout).await?;
     }
     if bytes.len() > limit { Err(too_large(limit)) } else { Ok((bytes, permit)) }
 }
 
-/// Like [`read`], with a limit that leaves room for the largest code that `client` may deploy.
+/// Like [`read`], with a limit that leaves room for this many `files` of the largest size that `client` may deploy.
 pub(crate) async fn read_deployment(
     body: Body,
+    files: usize,
     settings: &Settings,
     capacity: &Capacity,
     client: &Client,
 ) -> Result<(Vec<u8>, Option<Permit>), Problem> {
     let max_code = max_code(client, &settings.worker.job_types);
-    // JSON escapes and Base64 make the code longer.
-    let limit = 2 * max_code + BESIDES_CODE;
-    read(body, limit, capacity, client.name()).await.map_err(|problem| {
+    // JSON escapes can make a script twice as long, and Base64 makes a file a third longer.
+    let limit = (2 * max_code).max(files * max_code.div_ceil(3) * 4) + BESIDES_CODE;
+    // A tenant that sends slowly would keep the memory for large bodies from the others.
+    let timeout = if client.tenant().is_some() { TIMEOUT } else { UPLOAD_TIMEOUT };
+    read_within(timeout, body, limit, capacity, client.name()).await.map_err(|problem| {
         if !problem.is_too_large() {
             return problem;
         }
-        Problem::too_large(format!("the request body is too large: `max_code` allows at most {max_code} bytes of code"))
+        let detail = format!("the request body is too large: `max_code` allows at most {max_code} bytes of code");
+        match files {
+            1 => Problem::too_large(detail),
+            _ => {
+                Problem::too_large(format!("{detail} for each type, and {files} times as much new code in one release"))
+            }
+        }
     })
 }
 
@@ -129,7 +152,7 @@ fn too_large(limit: usize) -> Problem {
 
 /// Reads until the body ends or `bytes` is longer than `len`. Chunks are copied, because keeping many tiny chunks would
 /// use far more memory than their content.
-async fn fill(bytes: &mut Vec<u8>, body: &mut Body, len: usize) -> Result<(), Problem> {
+async fn fill(bytes: &mut Vec<u8>, body: &mut Body, len: usize, timeout: Duration) -> Result<(), Problem> {
     let copy = async {
         while bytes.len() <= len
             && let Some(frame) = body.frame().await
@@ -140,10 +163,10 @@ async fn fill(bytes: &mut Vec<u8>, body: &mut Body, len: usize) -> Result<(), Pr
         }
         Ok(())
     };
-    match tokio::time::timeout(TIMEOUT, copy).await {
+    match tokio::time::timeout(timeout, copy).await {
         Ok(result) => result,
         Err(_) => {
-            let detail = format!("the request body did not arrive within {} s", TIMEOUT.as_secs());
+            let detail = format!("the request body did not arrive within {} s", timeout.as_secs());
             Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "timeout", detail))
         }
     }

@@ -71,7 +71,7 @@ async fn identify(app: &App, head: &Parts, settings: &Settings) -> Result<Client
     if client != Client::Anonymous || !may_be_tenant {
         return Ok(client);
     }
-    app.tenants()?.refresh().await?;
+    app.refresh_tenants().await?;
     Ok(Client::of(&head.headers, head.extensions.get(), settings))
 }
 

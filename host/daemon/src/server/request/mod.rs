@@ -5,6 +5,7 @@ pub(crate) mod admission;
 pub(crate) mod author;
 pub(crate) mod batch;
 pub(crate) mod body;
+pub(crate) mod drafts;
 pub(crate) mod guard;
 pub(crate) mod idempotency;
 pub(crate) mod job_filter;

@@ -142,11 +142,10 @@ impl Denials {
     pub(crate) fn log(&self, job_type: &str, error: &str, output: &Output) {
         let table = table_of(job_type);
         for FileDenial { operation, reason } in self.changes.iter().chain(&self.reads) {
-            let why = if self.is_deployed && reason.needs_a_directory() {
-                "a deployed handler is granted no directories".to_owned()
-            } else {
-                reason.explain(&table)
-            };
+            let mut why = reason.explain(&table);
+            if self.is_deployed && reason.needs_a_directory() {
+                why += "; a deployment can only have directories that its ceiling has too";
+            }
             output.deny(format!("denied {operation}: {why}"));
         }
         for reason in &self.follow_ups {

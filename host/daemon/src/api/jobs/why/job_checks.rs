@@ -4,10 +4,10 @@
 
 use jobq_queue::policy::limits::Gate;
 use jobq_queue::{CancelledBy, DependencyState, Obstacle, Quota, Relative, Status, Timestamp, WaitKind};
+use jobq_worker::external_name;
 
 use super::facts::{Facts, TenantFacts};
 use super::reason::{MAX_ERROR, Reason};
-use crate::api::fleet::external::last_polled;
 use crate::api::fleet::pauses::PauseObject;
 use crate::api::format::cell::{cell, first_line};
 use crate::api::format::when;
@@ -62,7 +62,7 @@ fn running(Facts { now, job, daemons, .. }: &Facts, id: &str, worker: &str) -> R
 
     let is_on_live_daemon = daemons.iter().any(|daemon| Some(&daemon.worker) == job.worker.as_ref());
     // An external worker is never in the list of daemons, so its absence there means nothing.
-    let is_external = last_polled(&job.job_type, daemons).is_some();
+    let is_external = job.worker.as_deref().and_then(external_name).is_some();
     if is_on_live_daemon || is_external {
         let time = when::coarse(now.since(job.started_at.unwrap_or(*now)));
         let message = format!("it has been running for {time} on {worker}: `jobq logs {id} -f` follows it");
