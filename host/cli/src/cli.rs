@@ -1,5 +1,7 @@
 //! Parses the command line and runs a subcommand. Data goes to stdout, messages to stderr.
 
+use crate::context::text_of;
+use jobq_config::Variables;
 use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -11,8 +13,8 @@ use jobq_sandbox::plugins::Precompiled;
 use crate::client::DaemonUrl;
 use crate::commands::{
     backup, bench, cancel, check, cleanup, completions, dead, delete, demo, deploy, deployment, dev, edit, engine,
-    enqueue, health, import, init, limits, list, logs, man, many, migrate, move_queue, pause, plugin, reload, resume,
-    retry, run, schedule, schema, show, signal, status, token, top, types, wait, why,
+    enqueue, health, import, init, limits, list, logs, man, many, migrate, move_queue, pause, plugin, releases, reload,
+    resume, retry, rollback, run, schedule, schema, show, signal, status, token, top, types, wait, why,
 };
 use crate::context::{Context, Global};
 use crate::exit::{self, Code, Failure};
@@ -131,6 +133,12 @@ enum Command {
     /// Deploy a handler or a project to a running daemon
     #[command(after_help = deploy::HELP)]
     Deploy(deploy::Args),
+    /// List the latest releases
+    #[command(after_help = releases::HELP)]
+    Releases(releases::Args),
+    /// Undo a release
+    #[command(after_help = rollback::HELP)]
+    Rollback(rollback::Args),
     /// List, restore and delete deployments
     #[command(subcommand)]
     Deployment(deployment::Command),
@@ -174,12 +182,13 @@ pub struct Embedded {
 
 /// Parses the process's arguments, runs the subcommand and returns its exit code.
 pub fn main(embedded: Embedded) -> ExitCode {
-    engine::locate(embedded.python_engine);
     let first_argument = std::env::args_os().nth(1).unwrap_or_default();
     if first_argument == compiler::COMMAND {
+        engine::locate(embedded.python_engine, &Variables::of_process());
         return compiler::run(embedded.precompiled);
     }
     if first_argument == compiler::PRECOMPILE_COMMAND {
+        engine::locate(embedded.python_engine, &Variables::of_process());
         return compiler::precompile_engines();
     }
 
@@ -200,17 +209,28 @@ pub fn main(embedded: Embedded) -> ExitCode {
         }
     };
 
-    match &cli.command {
-        Command::Run(args) => log::start_for_daemon(args.log.log_format),
-        Command::Dev(_) => log::start_for_daemon(LogFormat::Text),
-        Command::Demo(args) => log::start_for_demo(args.log.log_format),
-        _ => log::start(),
-    }
     let context = Context::new(cli.global);
-    let code = dispatch(cli.command, &context, listening).unwrap_or_else(|error| exit::report(&error));
+    // A command that needs the env file reports its problems.
+    let variables = context.variables().unwrap_or_else(|_| Variables::of_process());
+    engine::locate(embedded.python_engine, &variables);
+    let ran = start_log(&cli.command, &variables).and_then(|()| dispatch(cli.command, &context, listening));
+    let code = ran.unwrap_or_else(|error| exit::report(&error));
     context.close();
     log::finish();
     code.into()
+}
+
+fn start_log(command: &Command, variables: &Variables) -> anyhow::Result<()> {
+    let filter = text_of(variables, "JOBQ_LOG")?;
+    let filter = filter.as_deref();
+    let as_usage = |error: anyhow::Error| Failure::usage(error.to_string());
+    match command {
+        Command::Run(args) => log::start_for_daemon(args.log.format(variables).map_err(as_usage)?, filter),
+        Command::Dev(_) => log::start_for_daemon(LogFormat::Text, filter),
+        Command::Demo(args) => log::start_for_demo(args.log.format(variables).map_err(as_usage)?, filter),
+        _ => log::start(filter),
+    }
+    Ok(())
 }
 
 /// Hides passwords in the arguments that clap quotes in errors.
@@ -259,19 +279,19 @@ fn suggest_wait_timeout(error: &mut clap::Error) {
 }
 
 /// Refuses a URL for a command that would ignore it, and act on another queue than the user means.
-fn check_url(command: &Command, context: &Context) -> Result<(), Failure> {
-    let Some(DaemonUrl { source, .. }) = context.url() else { return Ok(()) };
+fn check_url(command: &Command, context: &Context) -> anyhow::Result<()> {
     match command {
         Command::Backup(_) | Command::Cleanup(_) | Command::Import | Command::Migrate | Command::Move(_) => {
+            let Some(DaemonUrl { source, .. }) = context.url()? else { return Ok(()) };
             let failure =
                 Failure::usage(format!("this command needs the database itself, but {source} names a daemon"));
-            Err(failure.hint("run it on a host that can open the database, with `--url=` to ignore the URL"))
+            Err(failure.hint("run it on a host that can open the database, with `--url=` to ignore the URL").into())
         }
         // A daemon often shares its environment with its clients, so these ignore the variable.
         Command::Run(_) | Command::Dev(_) | Command::Demo(_) | Command::Bench(_) | Command::Check(_)
-            if source == "--url" =>
+            if context.flags().url.as_ref().is_some_and(|url| !url.is_empty()) =>
         {
-            Err(Failure::usage("this command works on this machine, and doesn't take `--url`"))
+            Err(Failure::usage("this command works on this machine, and doesn't take `--url`").into())
         }
         _ => Ok(()),
     }
@@ -316,6 +336,8 @@ fn dispatch(
         Command::Health => health::run(context),
         Command::Check(args) => check::run(&args, context),
         Command::Deploy(args) => deploy::run(&args, context),
+        Command::Releases(args) => releases::run(&args, context),
+        Command::Rollback(args) => rollback::run(&args, context),
         Command::Deployment(command) => deployment::run(&command, context),
         Command::Schedule(command) => schedule::run(command, context),
         Command::Token(command) => token::run(&command, context),

@@ -1,6 +1,8 @@
 //! The settings, queue and runtime that commands share.
 
+use jobq_config::{EnvFile, Needs, UserDirs, Variables};
 use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,6 +36,10 @@ pub(crate) struct Global {
     /// The settings file [default: jobq.toml] [env: JOBQ_CONFIG]
     #[arg(long, global = true, value_name = "FILE", value_parser = parse::file(), help_heading = "Global options")]
     pub(crate) config: Option<PathBuf>,
+    /// A file of variables; `--env-file=` reads none [default: .env beside the settings file]
+    #[arg(long, global = true, value_name = "FILE", help_heading = "Global options")]
+    pub(crate) env_file: Option<OsString>,
+
     /// The daemon to act on; `--url=` uses the database in the settings instead [env: JOBQ_URL]
     #[arg(long, global = true, value_name = "URL", help_heading = "Global options")]
     pub(crate) url: Option<String>,
@@ -62,6 +68,8 @@ pub(crate) enum Access {
     WriteQuietly,
     /// Like `Write`, for a command whose result depends on the settings of job types.
     WriteByType,
+    /// Like `WriteByType`, for a command that also needs the grants of the ceilings.
+    Deploy,
     /// Like `WriteByType`, but a project's queue is created if it is missing.
     Create,
 }
@@ -81,14 +89,36 @@ impl Context {
         Self { global, to_close: Arc::default() }
     }
 
+    pub(crate) const fn flags(&self) -> &Global {
+        &self.global
+    }
+
     /// Returns the output format.
     pub(crate) fn format(&self) -> Format {
         self.global.output
     }
 
-    /// Returns where the settings are.
-    pub(crate) fn location(&self) -> Location {
-        Location::find(self.global.config.clone())
+    /// Returns the variables of the process and of the env file, as it is now.
+    pub(crate) fn variables(&self) -> Result<Variables, ConfigError> {
+        let of_process = Variables::of_process();
+        let file = match &self.global.env_file {
+            Some(path) if path.is_empty() => EnvFile::None,
+            Some(path) => EnvFile::Named(path.into()),
+            None => EnvFile::Default(self.location(&of_process).path().with_file_name(".env")),
+        };
+        Ok(of_process.with_file(file)?)
+    }
+
+    fn location(&self, variables: &Variables) -> Location {
+        Location::choose(self.global.config.clone(), variables.get("JOBQ_CONFIG").unwrap_or_default())
+    }
+
+    /// Returns where the settings are, and what else they depend on.
+    pub(crate) fn sources(&self, needs: Needs) -> Result<(Location, Environment), ConfigError> {
+        let variables = self.variables()?;
+        let location = self.location(&variables);
+        let environment = Environment::new(variables).with_needs(needs).with_user_dirs(UserDirs::of_process());
+        Ok((location, environment.with_memory_limit(sys::cgroup_memory_limit())))
     }
 
     /// Loads the settings without their secrets. A problem in a job type's table only causes a warning.
@@ -96,8 +126,8 @@ impl Context {
     /// # Errors
     ///
     /// Fails with a [`ConfigError`] that lists every problem, if any of them is outside such a table.
-    pub(crate) fn settings(&self) -> anyhow::Result<Settings> {
-        let (settings, problems) = self.load_valid_parts()?;
+    pub(crate) fn settings(&self, needs: Needs) -> anyhow::Result<Settings> {
+        let (settings, problems) = self.load_valid_parts(needs)?;
         if !problems.iter().all(|problem| matches!(problem.scope(), Scope::Type(_))) {
             ConfigError::unless_empty(problems.clone())?;
         }
@@ -105,18 +135,19 @@ impl Context {
         Ok(settings)
     }
 
-    /// Loads the settings for a command that only needs the database. A problem only causes a warning, unless it leaves
-    /// it uncertain which queue to use.
-    pub(crate) fn queue_settings(&self) -> anyhow::Result<Settings> {
-        let (settings, problems) = jobq_config::load_for_queue(&self.location(), &environment())?;
+    /// Loads the settings for a command that only needs the database, or the daemon's address. A problem only causes a
+    /// warning, unless it makes it unclear which queue to use.
+    pub(crate) fn queue_settings(&self, needs: Needs) -> anyhow::Result<Settings> {
+        let (location, environment) = self.sources(needs)?;
+        let (settings, problems) = jobq_config::load_for_queue(&location, &environment)?;
         warn(&problems);
         Ok(settings)
     }
 
     /// Like [`queue_settings`](Self::queue_settings), but also fails on a syntax error, which would hide the settings
     /// of job types.
-    fn settings_of_types(&self) -> anyhow::Result<Settings> {
-        let (settings, problems) = self.load_valid_parts()?;
+    fn settings_of_types(&self, needs: Needs) -> anyhow::Result<Settings> {
+        let (settings, problems) = self.load_valid_parts(needs)?;
         if problems.iter().any(|problem| *problem.scope() == Scope::Queue) {
             ConfigError::unless_empty(problems.clone())?;
         }
@@ -126,48 +157,66 @@ impl Context {
 
     /// Like [`queue_settings`](Self::queue_settings), without the warnings.
     pub(crate) fn queue_settings_quietly(&self) -> anyhow::Result<Settings> {
-        let (settings, _) = jobq_config::load_for_queue(&self.location(), &environment())?;
+        let (location, environment) = self.sources(Needs::Queue)?;
+        let (settings, _) = jobq_config::load_for_queue(&location, &environment)?;
         Ok(settings)
     }
 
-    /// Loads the settings, using defaults in place of invalid values, and also returns the problems. Fails only if the
+    /// Loads the settings, using defaults in place of invalid values, and also returns the problems. Fails only if a
     /// file can't be read at all.
-    pub(crate) fn load_valid_parts(&self) -> Result<(Settings, Vec<Problem>), ConfigError> {
-        jobq_config::load_valid_parts(&self.location(), &environment())
+    pub(crate) fn load_valid_parts(&self, needs: Needs) -> Result<(Settings, Vec<Problem>), ConfigError> {
+        let (location, environment) = self.sources(needs)?;
+        jobq_config::load_valid_parts(&location, &environment)
     }
 
     /// Loads the settings and resolves the secrets of one job type, so that its handler can run. Problems in other
     /// types are ignored.
     pub(crate) fn load_to_try(&self, job_type: &JobType) -> Result<Settings, ConfigError> {
-        let (settings, mut problems) = self.load_valid_parts()?;
+        let (settings, mut problems) = self.load_valid_parts(Needs::Handler(job_type.clone()))?;
         problems.extend(jobq_config::Exposure::default().problems(&settings));
         problems.retain(|problem| problem.affects(job_type.as_str()));
         ConfigError::unless_empty(problems)?;
-        settings.with_secrets_of_none_but(job_type).with_secrets(|name| std::env::var_os(name))
+        settings.with_secrets_of_none_but(job_type).with_secrets()
     }
 
-    /// Returns the value of an environment variable, unless it is unset or blank.
-    fn variable(&self, name: &str) -> Option<String> {
-        let value = std::env::var_os(name)?.to_string_lossy().trim().to_owned();
-        if value.is_empty() { None } else { Some(value) }
-    }
-
-    /// Returns the daemon that `--url` or else `JOBQ_URL` names. An empty value names none.
-    pub(crate) fn url(&self) -> Option<DaemonUrl> {
+    /// Returns the daemon's URL from `--url`, or else from `JOBQ_URL`. An empty value means no daemon.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the env file can't be read, or if `--env-file` and the environment name different daemons.
+    pub(crate) fn url(&self) -> anyhow::Result<Option<DaemonUrl>> {
         match self.global.url.as_deref() {
-            Some("") => None,
-            Some(text) => Some(DaemonUrl { text: text.to_owned(), source: "--url" }),
-            None => Some(DaemonUrl { text: self.variable("JOBQ_URL")?, source: "JOBQ_URL" }),
+            Some("") => return Ok(None),
+            Some(text) => return Ok(Some(DaemonUrl { text: text.to_owned(), source: "--url" })),
+            None => {}
         }
+        let variables = self.variables()?;
+        let url = text_of(&variables, "JOBQ_URL")?;
+        if let EnvFile::Named(file) = variables.file()
+            && let Ok(Some(in_file)) = variables.in_file("JOBQ_URL")
+            && in_file.trim() != url.as_deref().unwrap_or_default()
+        {
+            let message = format!("JOBQ_URL has one value in the environment, and another in `{}`", file.display());
+            return Err(Failure::usage(message).hint("unset it, or choose the daemon with `--url`").into());
+        }
+        // The `.env` beside a misspelt file isn't found, although it may name another daemon.
+        if url.is_some()
+            && let Some(file) = self.global.config.as_ref().filter(|file| !file.exists())
+        {
+            return Err(Failure::usage(format!("--config names `{}`, which doesn't exist", file.display())).into());
+        }
+        Ok(url.map(|text| DaemonUrl { text, source: "JOBQ_URL" }))
     }
 
     /// Returns the daemon at [`url`](Self::url), with the token in `JOBQ_TOKEN`.
     pub(crate) fn remote(&self) -> anyhow::Result<Option<Remote>> {
-        self.url().map(|url| Remote::new(&url, self.variable("JOBQ_TOKEN").as_deref())).transpose()
+        let Some(url) = self.url()? else { return Ok(None) };
+        let token = text_of(&self.variables()?, "JOBQ_TOKEN")?;
+        Remote::new(&url, token.as_deref()).map(Some)
     }
 
-    /// Runs a command's work with the API of the queue that the user means: that of the daemon at the
-    /// [`url`](Self::url) if there is one, and otherwise that of the database in the settings.
+    /// Runs a command's work against the API. Uses the daemon at [`url`](Self::url) if there is one, and otherwise the
+    /// database in the settings.
     pub(crate) fn call<T>(
         &self,
         access: Access,
@@ -178,9 +227,10 @@ impl Context {
         }
 
         let settings = match access {
-            Access::Read | Access::Write => self.queue_settings()?,
+            Access::Read | Access::Write => self.queue_settings(Needs::Queue)?,
             Access::ReadQuietly | Access::WriteQuietly => self.queue_settings_quietly()?,
-            Access::WriteByType | Access::Create => self.settings_of_types()?,
+            Access::WriteByType | Access::Create => self.settings_of_types(Needs::Jobs)?,
+            Access::Deploy => self.settings_of_types(Needs::Everything)?,
         };
         let store = match access {
             Access::Read | Access::ReadQuietly => self.open_to_read(&settings)?,
@@ -188,7 +238,13 @@ impl Context {
             _ => self.open(&settings, OpenMode::Existing)?,
         };
         let database = settings.queue.database.to_string();
-        self.block_on(async { work(&Client::in_process(InProcess::new(store, settings).await?, database)).await })
+        self.block_on(async {
+            let client = Client::in_process(InProcess::new(store, settings).await?, database);
+            if matches!(access, Access::Write | Access::WriteByType | Access::Deploy | Access::Create) {
+                client.note_missing_daemon().await;
+            }
+            work(&client).await
+        })
     }
 
     pub(crate) fn open(&self, settings: &Settings, mode: OpenMode) -> anyhow::Result<Arc<dyn Store>> {
@@ -236,12 +292,14 @@ impl Context {
     }
 }
 
-/// Returns what the settings of this process depend on, besides their file.
-pub(crate) fn environment() -> Environment {
-    Environment::of_process().with_memory_limit(sys::cgroup_memory_limit())
+/// Returns the value of a variable, unless it is unset or blank.
+pub(crate) fn text_of(variables: &Variables, name: &str) -> Result<Option<String>, Failure> {
+    let value = variables.get(name).map_err(|error| Failure::usage(error.to_string()))?.unwrap_or_default();
+    let text = value.to_string_lossy().trim().to_owned();
+    Ok(if text.is_empty() { None } else { Some(text) })
 }
 
-/// Returns whether anything says that a queue belongs here: a settings file, a chosen database, or handlers.
+/// Returns whether there is any sign of a project here: a settings file, a chosen database, or handlers.
 fn is_project(settings: &Settings) -> bool {
     let is_default_database = settings.queue.database.file() == Some(Path::new("jobq.db"));
     settings.file.is_some() || !is_default_database || !known_types(settings).is_empty()

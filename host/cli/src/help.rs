@@ -10,7 +10,7 @@ use clap::Command;
 /// The headings in `jobq --help`, each with its commands. A command that is missing here isn't listed.
 const GROUPS: [(&str, &[&str]); 7] = [
     ("Get started", &["init", "demo", "dev", "run", "enqueue", "plugin", "engine"]),
-    ("Deploy", &["deploy", "deployment"]),
+    ("Deploy", &["deploy", "releases", "rollback", "deployment"]),
     ("Inspect jobs", &["status", "top", "list", "show", "logs", "why", "dead", "wait"]),
     ("Change jobs", &["retry", "cancel", "signal", "edit", "delete"]),
     ("Operate the queue", &["pause", "resume", "reload", "schedule", "token", "check", "health", "bench"]),

@@ -11,7 +11,7 @@ use serde::Serialize;
 /// The characters that are encoded in a path segment or a query value.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_');
 
-/// A request, wherever it goes.
+/// A request to a daemon or to the router in this process.
 #[derive(Clone)]
 pub(crate) struct Call {
     method: Method,
@@ -27,9 +27,9 @@ pub(crate) struct Call {
 pub(super) enum Repetition {
     /// It changes nothing.
     Harmless,
-    /// It may, if it has an `Idempotency-Key`.
+    /// It may be repeated if it has an `Idempotency-Key`.
     WithKey,
-    /// It might be applied twice, or be refused because it has been applied.
+    /// It might be applied twice, or be refused because it has already been applied.
     Never,
 }
 
@@ -100,8 +100,8 @@ pub(crate) fn segment(name: &str) -> impl Display {
     utf8_percent_encode(name, RESERVED)
 }
 
-/// Returns the path of the job `id`. An application may choose any id, so one that isn't a UUID is encoded in full, to
-/// tell it from a route such as `/v1/jobs/count`.
+/// Returns the path of the job `id`. An application may choose any id, so an id that isn't a UUID is fully encoded to
+/// distinguish it from a route such as `/v1/jobs/count`.
 pub(crate) fn job_path(id: &str) -> String {
     if id.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-') {
         return format!("/v1/jobs/{id}");

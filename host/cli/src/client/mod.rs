@@ -1,7 +1,7 @@
 //! The client of the HTTP API, through which commands read and change the queue.
 //!
-//! A command builds a [`Call`]. It goes to the daemon at `--url` or `JOBQ_URL` if there is one, and otherwise to the same
-//! router in this process.
+//! A command builds a [`Call`]. It goes to the daemon at `--url` or `JOBQ_URL` if there is one, and otherwise to the
+//! same router in this process.
 
 mod call;
 mod refusal;
@@ -21,7 +21,6 @@ use jobq_daemon::server::{InProcess, TIME};
 use jobq_queue::Timestamp;
 use serde::de::DeserializeOwned;
 
-use self::call::Repetition;
 use crate::exit::{Code, Failure};
 use crate::print::output::print_stderr;
 
@@ -29,7 +28,7 @@ pub(crate) use self::call::{Call, job_path, segment};
 pub(crate) use self::refusal::{Refusal, job_failure};
 pub(crate) use self::remote::{DaemonUrl, Remote};
 
-/// The largest response, which has room for the largest payload and result.
+/// The maximum size of a response. It has room for the largest payload and result.
 const MAX_RESPONSE_BYTES: usize = 2 << 30;
 
 /// The API of the queue that a command acts on.
@@ -37,7 +36,6 @@ pub(crate) struct Client {
     transport: Transport,
     /// How far the database's clock is ahead of this machine's, in milliseconds.
     clock_offset: Cell<i64>,
-    has_changed_queue: Cell<bool>,
 }
 
 enum Transport {
@@ -56,7 +54,7 @@ impl Client {
     }
 
     fn new(transport: Transport) -> Self {
-        Self { transport, clock_offset: Cell::new(0), has_changed_queue: Cell::new(false) }
+        Self { transport, clock_offset: Cell::new(0) }
     }
 
     /// Returns the daemon's URL, or else the name of the database.
@@ -67,7 +65,7 @@ impl Client {
         }
     }
 
-    /// Returns the time by the database's clock, as far as earlier responses have shown it.
+    /// Returns the time by the database's clock, estimated from earlier responses.
     pub(crate) fn now(&self) -> Timestamp {
         Timestamp::from_millis(Timestamp::now().as_millis().saturating_add(self.clock_offset.get()))
     }
@@ -76,12 +74,7 @@ impl Client {
     ///
     /// An error response becomes a [`Refusal`].
     pub(crate) async fn send<T: DeserializeOwned>(&self, call: Call) -> anyhow::Result<T> {
-        let is_change = call.repetition != Repetition::Harmless;
-        let parsed = self.parse(&self.fetch(call).await?)?;
-        if is_change && !self.has_changed_queue.replace(true) {
-            self.note_missing_daemon().await;
-        }
-        Ok(parsed)
+        Ok(self.parse(&self.fetch(call).await?)?)
     }
 
     /// Like [`send`](Self::send), for a response that isn't JSON.
@@ -108,7 +101,7 @@ impl Client {
         self.send(Call::get("/v1/session")).await
     }
 
-    /// Fails if the token lacks `role`. A command calls this before a change, if it needs that role only afterwards.
+    /// Fails if the token lacks `role`. A command calls this before making a change if it needs the role afterwards.
     pub(crate) async fn require_role(&self, role: Role) -> anyhow::Result<()> {
         let Session { token, roles, .. } = self.session().await?;
         let role = role.as_str();
@@ -128,8 +121,8 @@ impl Client {
         })
     }
 
-    /// Says so if a change has gone to a queue that nothing serves, because the user may have meant another.
-    async fn note_missing_daemon(&self) {
+    /// Prints a note if this is a local queue with no daemon, because the user may have meant another queue.
+    pub(crate) async fn note_missing_daemon(&self) {
         if let Transport::InProcess { database, .. } = &self.transport
             && let Ok(body) = self.fetch(Call::get("/v1/daemons")).await
             && self.parse(&body).is_ok_and(|Daemons { daemons }| daemons.is_empty())

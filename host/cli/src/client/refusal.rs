@@ -5,7 +5,7 @@ use jobq_daemon::api::jobs::selection::JobRefusal;
 use serde::Deserialize;
 use thiserror::Error;
 
-use crate::exit::{Code, Failure};
+use jobq_daemon::api::{Code, Failure};
 
 /// An error response of the API.
 #[derive(Debug, Deserialize, Error)]
@@ -16,6 +16,9 @@ pub(crate) struct Refusal {
     hint: Option<String>,
     /// The role that the request needs, if the token is missing or lacks it.
     role: Option<String>,
+    /// The SHA-256 of each file that a release has to include.
+    #[serde(default)]
+    pub(crate) missing_code: Vec<String>,
     /// The invalid jobs of a bulk request.
     #[serde(default)]
     pub(crate) errors: Vec<InvalidJob>,
@@ -30,7 +33,7 @@ pub(crate) struct InvalidJob {
 }
 
 impl Refusal {
-    /// Returns the refusal that has caused `error`, if one has.
+    /// Returns the refusal that caused `error`, if any.
     pub(crate) fn behind(error: &anyhow::Error) -> Option<&Self> {
         error.downcast_ref()
     }

@@ -30,10 +30,10 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the daemon may take to respond to a request that only reads.
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The same for other requests. It compiles a release's code first.
+/// The timeout for other requests. The daemon compiles a release's code first.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 
-/// A connection isn't used again after this long, because the daemon or a proxy may be closing it.
+/// How long an idle connection can be reused. After that, the daemon or a proxy may be closing it.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long a request is repeated after the daemon has stopped responding, as it does while it restarts.
@@ -63,7 +63,7 @@ pub(crate) struct Remote {
     has_responded: Cell<bool>,
 }
 
-/// Why a request has got no response from the daemon.
+/// Why a request got no response from the daemon.
 struct NoResponse {
     failure: Failure,
     /// Whether the daemon may have received the request.
@@ -89,8 +89,8 @@ impl Remote {
 
     /// Sends a request, and returns the daemon's response, which may be an error.
     ///
-    /// A daemon that can't be reached is an error at once. If it goes away later, a request that is safe to repeat is
-    /// repeated for up to [`PATIENCE`].
+    /// Fails at once if the daemon can't be reached. If it goes away later, a request that is safe to repeat is
+    /// retried for up to [`PATIENCE`].
     pub(super) async fn send(&self, mut call: Call) -> Result<Response<Bytes>, Failure> {
         if call.repetition == Repetition::WithKey {
             call = call.header(IDEMPOTENCY_KEY, Id::generate().to_string());
@@ -128,7 +128,7 @@ impl Remote {
         }
     }
 
-    /// Sends a request once, and returns whatever responds.
+    /// Sends a request once, and returns the response, whichever server sent it.
     pub(crate) async fn send_once(&self, call: &Call) -> anyhow::Result<Response<Bytes>> {
         let mut request = call.to_request(&self.url)?;
         if let Some(authorization) = &self.authorization {
@@ -145,7 +145,10 @@ impl Remote {
             Err(_) => return Err(self.no_response(&format!("timed out after {} s", limit.as_secs()), true)),
         };
         let is_problem = response.headers().get(CONTENT_TYPE).is_some_and(|value| value == "application/problem+json");
-        if response.status().is_success() || is_problem { Ok(response) } else { Err(self.intercepted(&response)) }
+        // The daemon sends no other success without a body, but a proxy's catch-all route may.
+        let is_success = response.status() == StatusCode::NO_CONTENT
+            || (response.status().is_success() && !response.body().is_empty());
+        if is_success || is_problem { Ok(response) } else { Err(self.intercepted(&response)) }
     }
 
     fn unreachable(&self, error: &anyhow::Error) -> NoResponse {
@@ -158,7 +161,7 @@ impl Remote {
         NoResponse { failure: no_response.failure.hint(hint), is_transient: false, ..no_response }
     }
 
-    /// Explains an error response that isn't the daemon's, but a proxy's or another server's.
+    /// Explains a response that came from a proxy or another server instead of the daemon.
     fn intercepted(&self, response: &Response<Bytes>) -> NoResponse {
         let status = response.status();
         let is_gateway_error =
@@ -221,7 +224,7 @@ fn bearer(token: &str) -> Result<HeaderValue, Failure> {
     Ok(value)
 }
 
-/// Returns a connector that trusts the system's certificates. A machine that only uses plain HTTP needs none.
+/// Returns a connector that trusts the system's certificates. A machine that only uses plain HTTP doesn't need any.
 fn connector(is_secure: bool) -> anyhow::Result<HttpsConnector<HttpConnector>> {
     let builder = HttpsConnectorBuilder::new();
     let builder = if is_secure {

@@ -1,5 +1,6 @@
 //! `jobq backup`: copies the database while it is in use.
 
+use jobq_config::Needs;
 use std::path::PathBuf;
 
 use bytesize::ByteSize;
@@ -29,7 +30,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.queue_settings()?;
+    let settings = context.queue_settings(Needs::Queue)?;
     // The queue is opened only to get a helpful error if it doesn't exist.
     context.open_to_read(&settings)?;
     let Some(database) = settings.queue.database.file() else {

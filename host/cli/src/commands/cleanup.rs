@@ -1,5 +1,6 @@
 //! `jobq cleanup`: deletes old finished jobs now, instead of waiting for the daemon.
 
+use jobq_config::Needs;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -86,7 +87,7 @@ async fn retention_by_type(args: &Args, settings: &Settings, store: &dyn Store) 
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings()?;
+    let settings = context.settings(Needs::Jobs)?;
     let open = || context.open(&settings, OpenMode::Existing);
     if args.dry_run {
         let store = context.open_to_read(&settings)?;

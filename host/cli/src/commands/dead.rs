@@ -22,6 +22,9 @@ Examples:
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
     context.call(Access::Read, async |client| {
         let found: DeadGroups = client.send(Call::get("/v1/dead")).await?;
+        if found.groups.is_empty() {
+            client.note_missing_daemon().await;
+        }
         output::one(context.format(), &found, || render_text(&found, client.now()))?;
         Ok(Code::Ok)
     })

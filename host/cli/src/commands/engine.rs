@@ -1,5 +1,6 @@
 //! `jobq engine`: builds the Python engine, which only the release packages contain.
 
+use jobq_config::Variables;
 use std::path::{Path, PathBuf};
 use std::{env, io};
 
@@ -50,8 +51,8 @@ pub(crate) fn run(command: &Command) -> anyhow::Result<Code> {
 }
 
 /// Tells the sandbox where the Python engine is. `embedded` is the one in the executable, compressed with Brotli.
-pub(crate) fn locate(embedded: Option<&'static [u8]>) {
-    if let Some(path) = env::var_os(ENGINE_VARIABLE).filter(|path| !path.is_empty()) {
+pub(crate) fn locate(embedded: Option<&'static [u8]>, variables: &Variables) {
+    if let Some(path) = variables.get(ENGINE_VARIABLE).unwrap_or_default().filter(|path| !path.is_empty()) {
         Language::set_python_engine(EngineSource::File(path.into()));
     } else if let Some(engine) = embedded {
         Language::set_python_engine(EngineSource::Compressed(engine));

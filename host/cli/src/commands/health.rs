@@ -1,5 +1,6 @@
 //! `jobq health`: a readiness probe for containers and scripts.
 
+use jobq_config::Needs;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -75,7 +76,7 @@ impl Daemon {
         if let Some(remote) = context.remote()? {
             return Ok(Self::AtUrl(Box::new(remote)));
         }
-        let server = context.queue_settings()?.server;
+        let server = context.queue_settings(Needs::Server)?.server;
         let Some(address) = server.listen.map(reachable) else {
             let failure = Failure::new(Code::Unexpected, "cannot reach the daemon: `listen` in [server] is \"off\"");
             return Err(failure.hint("`jobq status` lists the running daemons without using HTTP").into());

@@ -1,5 +1,6 @@
 //! `jobq import`: turns an application's own job table into a queue.
 
+use jobq_config::Needs;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -26,7 +27,7 @@ Examples:
 const LOCK_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings()?;
+    let settings = context.settings(Needs::Jobs)?;
     let Some(database) = settings.queue.database.file().map(PathBuf::from) else {
         let failure = Failure::usage("only a table in SQLite can be imported");
         return Err(failure.hint("set `queue.database` to the file and import it there; then use `jobq move`").into());

@@ -20,7 +20,7 @@ use crate::print::output::print_stderr;
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
 Creates `jobq.toml`, `plugins/` and `AGENTS.md`, a short guide for coding agents,
-and adds the database, `.jobq/` and `.env` to `.gitignore`. Existing files are
+and adds the database, `.jobq/` and env files to `.gitignore`. Existing files are
 never overwritten.
 
 Beside a `Cargo.toml`, `go.mod`, `package.json` or `pyproject.toml`, the guide is
@@ -43,7 +43,7 @@ reuse = true
 
 /// The `.gitignore` entries: the database files, the cache of a user without a home directory, and the secrets that
 /// `jobq dev` reads.
-const IGNORED: [&str; 3] = ["/jobq.db*", "/.jobq/", ".env"];
+const IGNORED: [&str; 4] = ["/jobq.db*", "/.jobq/", ".env", "*.env"];
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

@@ -111,7 +111,11 @@ impl Change<'_> {
                 Ok(changed) => changed.into(),
                 Err(error) if sum.changed == 0 => return Err(error),
                 Err(error) => {
-                    return Err(error.context(format!("{done} {} of {}, and then", sum.changed, jobs(dry_run.matched))));
+                    return Err(error.context(format!(
+                        "{done} {} of {}, and then",
+                        sum.changed,
+                        jobs(dry_run.matched)
+                    )));
                 }
             });
             if let Some(line) = &mut line {

@@ -1,5 +1,6 @@
 //! `jobq migrate`: creates or upgrades the queue's tables.
 
+use jobq_config::Needs;
 use jobq_queue::OpenMode;
 
 use crate::context::Context;
@@ -17,7 +18,7 @@ Examples:
   JOBQ_QUEUE__DATABASE=test.db jobq migrate";
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
-    let settings = context.queue_settings()?;
+    let settings = context.queue_settings(Needs::Queue)?;
     context.open(&settings, OpenMode::Create)?;
     output::print_stderr(format!("the queue in `{}` is up to date", settings.queue.database));
     Ok(Code::Ok)

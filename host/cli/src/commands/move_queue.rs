@@ -1,5 +1,6 @@
 //! `jobq move`: copies a queue from a SQLite file to PostgreSQL.
 
+use jobq_config::Needs;
 use std::path::PathBuf;
 
 use jobq_config::Database;
@@ -38,7 +39,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings()?;
+    let settings = context.settings(Needs::Jobs)?;
     let database = settings.queue.database.clone();
     let from = args.from.or_else(|| database.file().map(PathBuf::from));
     let from = from.ok_or_else(|| missing("the SQLite file", "--from jobq.db"))?;

@@ -3,6 +3,7 @@
 use crate::context::Context;
 use crate::exit::Code;
 use crate::print::output;
+use jobq_config::Needs;
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -14,7 +15,7 @@ Examples:
   jobq schema | psql postgres://owner@db.internal/app";
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
-    let sql = context.queue_settings()?.store_options(None).schema();
+    let sql = context.queue_settings(Needs::Queue)?.store_options(None).schema();
     output::print(sql.trim_end())?;
     Ok(Code::Ok)
 }

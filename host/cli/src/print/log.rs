@@ -4,6 +4,7 @@
 //! tracing-appender's non-blocking writer doesn't fit. It reports dropped lines only when asked, can delay the exit by
 //! a second, and prints its own errors to stdout, which is reserved for data and may itself be blocked.
 
+use jobq_config::Variables;
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::fmt::Display;
 use std::io::{self, Write};
@@ -55,37 +56,41 @@ pub(crate) enum LogFormat {
 /// The flag of the commands that run jobs.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(crate) struct LogArgs {
-    /// The format of the log on stderr: `text` or `json` (one object per line)
-    #[arg(
-        long,
-        value_enum,
-        default_value_t,
-        hide_possible_values = true,
-        value_name = "FORMAT",
-        env = "JOBQ_LOG_FORMAT",
-        hide_env_values = true
-    )]
-    pub(crate) log_format: LogFormat,
+    /// The format of the log on stderr: `text` or `json` (one object per line) [default: text] [env: JOBQ_LOG_FORMAT]
+    #[arg(long, value_enum, hide_possible_values = true, value_name = "FORMAT")]
+    log_format: Option<LogFormat>,
+}
+
+impl LogArgs {
+    /// Returns the format that the flag or else the variable chooses.
+    pub(crate) fn format(self, variables: &Variables) -> anyhow::Result<LogFormat> {
+        if let Some(format) = self.log_format {
+            return Ok(format);
+        }
+        let Some(text) = variables.get("JOBQ_LOG_FORMAT")? else { return Ok(LogFormat::Text) };
+        let format = clap::ValueEnum::from_str(&text.to_string_lossy(), false);
+        format.map_err(|_| anyhow::anyhow!("JOBQ_LOG_FORMAT must be `text` or `json`"))
+    }
 }
 
 /// Starts the log of an ordinary command, which writes warnings and errors straight to stderr, and explains the wait
-/// for a script engine. `JOBQ_LOG` overrides the filter with a level, or with comma-separated `target=level` pairs.
-pub(crate) fn start() {
-    init(&format!("{ENGINE_LOG_TARGET}=info,warn"), LogFormat::Text, io::stderr);
+/// for a script engine. `filter` is the value of `JOBQ_LOG`: a level, or comma-separated `target=level` pairs.
+pub(crate) fn start(filter: Option<&str>) {
+    init(filter, &format!("{ENGINE_LOG_TARGET}=info,warn"), LogFormat::Text, io::stderr);
 }
 
 /// Starts the log of the demo. It shows only errors, because the demo's jobs fail on purpose.
-pub(crate) fn start_for_demo(format: LogFormat) {
-    init("error", format, io::stderr);
+pub(crate) fn start_for_demo(format: LogFormat, filter: Option<&str>) {
+    init(filter, "error", format, io::stderr);
 }
 
 /// Starts the log of the daemon. Lines go through a buffer, so that a slow reader of stderr can't block the daemon.
 /// [`write_message`] and panic messages use the same buffer.
-pub(crate) fn start_for_daemon(format: LogFormat) {
+pub(crate) fn start_for_daemon(format: LogFormat, filter: Option<&str>) {
     let buffer = match Buffer::start(io::stderr()) {
         Ok(buffer) => BUFFER.get_or_init(|| buffer),
         Err(error) => {
-            init("jobq=info,warn", format, io::stderr);
+            init(filter, "jobq=info,warn", format, io::stderr);
             tracing::warn!(
                 "cannot start the thread that writes the log; a slow reader of it blocks the daemon: {error}"
             );
@@ -94,7 +99,7 @@ pub(crate) fn start_for_daemon(format: LogFormat) {
     };
     // The default panic hook writes straight to stderr, which could block the panicking thread.
     panic::set_hook(Box::new(log_panic));
-    init("jobq=info,warn", format, move || buffer);
+    init(filter, "jobq=info,warn", format, move || buffer);
 }
 
 /// Writes text to stderr, with control characters escaped. Ignores a closed stderr.
@@ -167,9 +172,9 @@ fn parse_filter(text: &str) -> Result<Targets, ParseError> {
 }
 
 /// Returns the filter from `JOBQ_LOG`, or `default` if the variable is unset or invalid.
-fn configured_filter(default: &str) -> Targets {
-    if let Ok(text) = std::env::var("JOBQ_LOG") {
-        match parse_filter(&text) {
+fn configured_filter(filter: Option<&str>, default: &str) -> Targets {
+    if let Some(text) = filter {
+        match parse_filter(text) {
             Ok(filter) => return filter,
             Err(error) => write_message(format!(
                 "warning: JOBQ_LOG is ignored: {error}; expected a filter such as `debug` or `jobq=debug`"
@@ -179,7 +184,7 @@ fn configured_filter(default: &str) -> Targets {
     default.parse().unwrap_or_default()
 }
 
-fn init<W>(default_filter: &str, format: LogFormat, writer: W)
+fn init<W>(filter: Option<&str>, default_filter: &str, format: LogFormat, writer: W)
 where
     W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
 {
@@ -188,7 +193,7 @@ where
     // `LOG_BOUNDS` turns off the libraries through which a guest could flood the log or leak its secrets. An event must
     // pass both filters, so that `JOBQ_LOG` can't turn them on again.
     let bounds = LOG_BOUNDS.join(",").parse::<Targets>().unwrap_or_default().with_default(LevelFilter::TRACE);
-    let filter = configured_filter(default_filter).and(bounds);
+    let filter = configured_filter(filter, default_filter).and(bounds);
 
     // tracing reports a failed write with `eprintln!`, which would panic if stderr is closed.
     let log = fmt::layer().with_writer(writer).log_internal_errors(false);

@@ -1,5 +1,6 @@
 //! `jobq bench throughput`.
 
+use jobq_config::Needs;
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::path::PathBuf;
 
@@ -85,7 +86,7 @@ impl From<Durability> for jobq_queue::Durability {
 }
 
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
-    let workload = args.workload.read(&context.settings()?)?;
+    let workload = args.workload.read(&context.settings(Needs::Files)?)?;
     let mut options = pool_options(&context.load_to_try(&workload.job_type)?);
     options.concurrency = args.concurrency.unwrap_or(options.concurrency);
     let plans = plans(args, workload)?;

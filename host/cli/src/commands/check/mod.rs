@@ -3,6 +3,7 @@
 pub(crate) mod memory_limit;
 pub(crate) mod requirements;
 
+use jobq_config::Needs;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jobq_config::{Database, Problem, RenderStyle, Settings, Written};
@@ -142,14 +143,14 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 
 /// Checks the settings, and then everything else unless `--settings-only` is given.
 fn check(args: &Args, context: &Context) -> anyhow::Result<Findings> {
-    let (settings, invalid) = match context.load_valid_parts() {
+    let (settings, invalid) = match context.load_valid_parts(Needs::Everything) {
         Ok(loaded) => loaded,
         Err(error) => {
             let problems = error.problems().to_vec();
             return Ok(Findings { problems, has_invalid_settings: true, ..Findings::default() });
         }
     };
-    let with_secrets = settings.clone().with_secrets(|name| std::env::var_os(name));
+    let with_secrets = settings.clone().with_secrets();
     let found = if args.settings_only {
         Findings { notes: settings.notes.clone(), ..Findings::default() }
     } else {
@@ -172,7 +173,7 @@ fn check(args: &Args, context: &Context) -> anyhow::Result<Findings> {
 /// Explains why a daemon with this environment couldn't use `JOBQ_SECRET_KEY`. A queue that can't be read is reported
 /// elsewhere.
 fn secret_key_problem(settings: &Settings, context: &Context) -> Option<String> {
-    let keys = match SecretKeys::of_environment() {
+    let keys = match SecretKeys::of(&settings.variables) {
         Ok(keys) => keys,
         Err(error) => return Some(error.to_string()),
     };
@@ -425,15 +426,19 @@ fn note_unused_files(settings: &Settings, written: &Written, types: &PluginTypes
 fn note_unenforced_keys(settings: &Settings, written: &Written, findings: &mut Findings) {
     for name in settings.worker.job_types.external().map(|name| name.as_str()) {
         let keys = jobq_config::SANDBOX_KEYS.iter().filter(|key| written.has_key(name, key));
+        let keys = keys.filter(|key| !matches!(**key, "env" | "secrets" | "grants"));
         let keys: Vec<String> = keys.map(|key| format!("`{key}`")).collect();
         if !keys.is_empty() {
             let note = format!(
-                "`{name}` is external, so these settings aren't enforced: {}. Its worker has the access and the \
-                 environment of its own process, except that `jobq dev` passes it the type's variables and secrets",
+                "`{name}` is external, so these settings aren't enforced: {}. Its worker has the access of its own \
+                 process",
                 keys.join(", ")
             );
             findings.notes.push(written.note(&["jobs", name, "handler"], &note));
         }
+    }
+    for (name, warning) in settings.unmapped_directories() {
+        findings.notes.push(written.note(&["jobs", name.as_str(), "dirs"], &warning));
     }
 }
 
@@ -449,7 +454,7 @@ fn check_directories(settings: &Settings, written: &Written, deployed: &BTreeSet
     }
 
     for (name, message) in missing_directories(settings) {
-        let path = ["jobs", name, "dirs"];
+        let path = ["jobs", &name, "dirs"];
         findings.problems.push(written.problem(&path, message, "not found", "create it, or remove the grant"));
     }
     for (name, options) in settings.worker.job_types.tables() {

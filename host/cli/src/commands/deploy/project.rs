@@ -1,14 +1,17 @@
 //! Reads what there is to deploy: handler files, and their settings, secrets and schedules from jobq.toml.
 
+use jobq_config::Needs;
+use jobq_daemon::api::new_schedule::ScheduleFields;
+use jobq_daemon::api::releases::ReleaseFields;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
 use anyhow::Context as _;
-use jobq_config::{CEILING_KEYS, ConfigError, Settings};
+use jobq_config::{CEILING_KEYS, ConfigError, SANDBOX_KEYS, Settings};
 use jobq_daemon::api::deployments::DeploymentFields;
 use jobq_hosting::CodeLanguage;
-use jobq_queue::{Digest, JobType, ScheduleSpec};
+use jobq_queue::{Digest, JobType};
 use jobq_sandbox::plugins::{PluginTypes, extension_of, pin_refusal, stem};
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value};
@@ -19,24 +22,20 @@ use crate::exit::{Code, Failure};
 use crate::print::output::print_stderr;
 
 /// The keys of `[jobs.NAME]` that say what to send, and aren't sent themselves.
-const LOCAL_KEYS: [&str; 5] = ["handler", "plugin", "digest", "secrets", "grants"];
+const LOCAL_KEYS: [&str; 4] = ["plugin", "digest", "secrets", "grants"];
 
-/// The handlers and schedules to deploy.
+/// The grants that a deployment would inherit from its ceiling if they were left out.
+const INHERITED_GRANTS: [&str; 5] = ["http", "tcp", "private_hosts", "enqueue", "read_results"];
+
+/// The types and schedules to deploy.
+#[derive(Default)]
 pub(super) struct Project {
-    pub(super) types: BTreeMap<JobType, Handler>,
-    pub(super) schedules: Vec<ScheduleSpec>,
-    /// The types that workers run, which aren't deployed.
-    pub(super) external: Vec<JobType>,
+    /// The request, which names its code but doesn't include it.
+    pub(super) release: ReleaseFields,
+    /// The handlers' files, by their SHA-256 in hex.
+    pub(super) code: BTreeMap<String, Vec<u8>>,
     /// Whether there is a jobq.toml. Without one, nothing says what the types' settings should be.
     pub(super) has_settings: bool,
-}
-
-/// One job type to deploy.
-pub(super) struct Handler {
-    /// The request, which has no code until that turns out to differ from what is deployed.
-    pub(super) fields: DeploymentFields,
-    pub(super) code: Vec<u8>,
-    pub(super) code_digest: Digest,
 }
 
 /// Where the values of secrets come from.
@@ -67,7 +66,13 @@ impl Project {
     ) -> anyhow::Result<Self> {
         let source = SettingsFile::read(secrets, context)?;
         let own_type = file.file_stem().unwrap_or_default().to_string_lossy();
-        source.refuse_external(job_type.as_ref().map_or(&own_type, |job_type| job_type.as_str()))?;
+        let named = job_type.as_ref().map_or(&*own_type, JobType::as_str);
+        if source.settings.resolve(named).options.is_external {
+            let failure = Failure::usage(format!("`{named}` has `handler = \"external\"`, so its code isn't deployed"));
+            return Err(failure
+                .hint("`jobq deploy` without a file sends its settings; restart its workers to run new code")
+                .into());
+        }
         let (built, file) = &BuiltFiles::of_file(file, build, &source.settings, context)?;
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         let Some(own_name) = stem(&name) else {
@@ -86,11 +91,11 @@ impl Project {
                 .push(parsed.map_err(|error| Failure::usage(error.to_string()).hint("choose the type with `--type`"))?);
         }
 
-        let mut types = BTreeMap::new();
+        let mut project = Self { has_settings: source.settings.file.is_some(), ..Self::default() };
         for job_type in job_types {
-            types.insert(job_type.clone(), source.deployment(&job_type, file, built)?);
+            project.add_handler(&job_type, file, &source, built)?;
         }
-        Ok(Self { types, schedules: Vec::new(), external: Vec::new(), has_settings: source.settings.file.is_some() })
+        Ok(project)
     }
 
     /// Reads every handler and schedule.
@@ -106,61 +111,105 @@ impl Project {
         for ignored in plugins.unused() {
             print_stderr(format!("warning: {ignored}"));
         }
-        let mut types = BTreeMap::new();
+        let mut project = Self { has_settings: source.settings.file.is_some(), ..Self::default() };
         let job_types = &source.settings.worker.job_types;
         for name in plugins.names().filter(|name| !job_types.resolve(name).options.is_external) {
             let served = plugins.serving(name).map_err(|why| Failure::new(Code::NotFound, why.message(name)))?;
-            let job_type = JobType::parse(name)?;
-            types.insert(job_type.clone(), source.deployment(&job_type, &dir.join(&served.file), &built)?);
+            project.add_handler(&JobType::parse(name)?, &dir.join(&served.file), &source, &built)?;
         }
 
-        let schedules = source.settings.worker.schedules.clone().unwrap_or_default();
-        let external: Vec<JobType> = job_types.external().cloned().collect();
-        if types.is_empty() && schedules.is_empty() && external.is_empty() {
+        for (_, warning) in source.settings.unmapped_directories() {
+            print_stderr(format!("warning: {warning}"));
+        }
+        for job_type in job_types.external() {
+            project.release.types.insert(job_type.to_string(), source.external_type(job_type)?);
+        }
+        for spec in source.settings.worker.schedules.iter().flatten() {
+            project.release.schedules.insert(spec.name.clone(), ScheduleFields::of(spec)?);
+        }
+
+        if project.release.types.is_empty() && project.release.schedules.is_empty() {
             let failure = Failure::new(Code::NotFound, format!("there is nothing to deploy in `{}`", dir.display()));
             return Err(failure.hint("run this in the project's directory, or name a file").into());
         }
-        Ok(Self { types, schedules, external, has_settings: source.settings.file.is_some() })
+        Ok(project)
+    }
+
+    fn add_handler(
+        &mut self,
+        job_type: &JobType,
+        file: &Path,
+        source: &SettingsFile,
+        built: &BuiltFiles,
+    ) -> anyhow::Result<()> {
+        if !file.exists() {
+            return Err(Failure::new(Code::NotFound, format!("there is no file `{}`", file.display())).into());
+        }
+        let code = fs::read(file).with_context(|| format!("cannot read `{}`", file.display()))?;
+        let digest = built.digest_of(file).unwrap_or_else(|| Digest::of(&code)).to_string();
+        source.check_digest(job_type, &code)?;
+        built.check_is_current(file, &source.settings)?;
+
+        let language =
+            CodeLanguage::of_extension(extension_of(&file.file_name().unwrap_or_default().to_string_lossy()));
+        let fields = DeploymentFields {
+            language: Some(language),
+            code_sha256: Some(digest.clone()),
+            ..source.sandboxed_type(job_type)?
+        };
+        self.release.types.insert(job_type.to_string(), fields);
+        self.code.insert(digest, code);
+        Ok(())
     }
 }
 
 impl SettingsFile {
     fn read(secrets: Secrets, context: &Context) -> anyhow::Result<Self> {
-        let (settings, problems) = context.load_valid_parts()?;
+        let (settings, problems) = context.load_valid_parts(Needs::Release)?;
         ConfigError::unless_empty(problems)?;
+        if let Some(name) = settings.overrides_of_release().first() {
+            let hint = "unset it, and write `${NAME}` in jobq.toml for a value that differs between environments";
+            return Err(Failure::usage(format!("{name} overrides a setting, but only jobq.toml is deployed"))
+                .hint(hint)
+                .into());
+        }
+        if let Some(file) = settings.variables.file().path().filter(|file| file.is_file()) {
+            print_stderr(format!("using the variables in {}", file.display()));
+        }
         let written = settings.as_written().context("cannot read the settings")?;
         Ok(Self { settings, written, secrets })
     }
 
-    fn refuse_external(&self, job_type: &str) -> Result<(), Failure> {
-        if !self.settings.resolve(job_type).options.is_external {
-            return Ok(());
-        }
-        let message = format!("`{job_type}` cannot be deployed, because it has `handler = \"external\"`");
-        Err(Failure::usage(message).hint("to run its new code, restart its workers"))
-    }
-
-    fn deployment(&self, job_type: &JobType, file: &Path, built: &BuiltFiles) -> anyhow::Result<Handler> {
-        if !file.exists() {
-            return Err(Failure::new(Code::NotFound, format!("there is no file `{}`", file.display())).into());
-        }
-        let code = fs::read(file).with_context(|| format!("cannot read `{}`", file.display()))?;
-        let code_digest = built.digest_of(file).unwrap_or_else(|| Digest::of(&code));
-        self.check_digest(job_type, &code)?;
-        built.check_is_current(file, &self.settings)?;
-
+    /// Returns the settings and the secrets of a type that has code.
+    fn sandboxed_type(&self, job_type: &JobType) -> anyhow::Result<DeploymentFields> {
         let table = self.table_of(job_type);
-        let settings = merged(&self.written["defaults"], &table);
+        let mut settings = merged(&self.written["defaults"], &table);
+        settings.remove("handler");
+        for grant in INHERITED_GRANTS {
+            settings.entry(grant).or_insert_with(|| Value::Array(Vec::new()));
+        }
+        // The ceiling says where each directory is on the daemon's host.
+        for dir in settings
+            .get_mut("dirs")
+            .and_then(Value::as_array_mut)
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_object_mut)
+        {
+            dir.remove("host");
+        }
+
         let lists_secrets = !table["secrets"].is_null() || !table["grants"].is_null();
         let secrets = if lists_secrets { Some(self.secrets_of(job_type)?) } else { None };
-        let fields = DeploymentFields {
-            language: CodeLanguage::of_extension(extension_of(&file.file_name().unwrap_or_default().to_string_lossy())),
-            source: None,
-            source_base64: None,
-            settings: Some(to_raw_value(&settings)?),
-            secrets,
-        };
-        Ok(Handler { fields, code, code_digest })
+        Ok(DeploymentFields { settings: Some(to_raw_value(&settings)?), secrets, ..DeploymentFields::default() })
+    }
+
+    /// Returns the settings of an external type, without those that only the sandbox enforces.
+    fn external_type(&self, job_type: &JobType) -> anyhow::Result<DeploymentFields> {
+        let mut settings = merged(&self.written["defaults"], &self.table_of(job_type));
+        settings.retain(|key, _| !SANDBOX_KEYS.contains(&key.as_str()));
+        settings.entry("read_results").or_insert_with(|| Value::Array(Vec::new()));
+        Ok(DeploymentFields { settings: Some(to_raw_value(&settings)?), ..DeploymentFields::default() })
     }
 
     /// Returns the table that applies to a type in this project: its own, or else that of its pattern.
@@ -188,7 +237,7 @@ impl SettingsFile {
         let mut problems = Vec::new();
         for source in self.settings.secret_variables(job_type.as_str()) {
             let value = match self.secrets {
-                Secrets::Read => source.value(|name| std::env::var_os(name)).map(Value::String),
+                Secrets::Read => source.value(&self.settings.variables).map(Value::String),
                 Secrets::Keep => Ok(Value::Bool(true)),
             };
             match value {

@@ -1,5 +1,6 @@
 //! Bundles an application's sandboxed handlers whenever their sources change.
 
+use jobq_config::Needs;
 use std::io::Read as _;
 use std::process::Stdio;
 use std::thread;
@@ -48,7 +49,7 @@ fn run_watching_bundler(
     context: &Context,
 ) -> anyhow::Result<()> {
     print_stderr(format!("watching the handlers in {}", application.handler_dir.display()));
-    let (mut settings, _) = context.load_valid_parts()?;
+    let (mut settings, _) = context.load_valid_parts(Needs::Files)?;
     let mut bundled = None;
     let mut bundler: Option<Process<'_>> = None;
     loop {

@@ -1,5 +1,6 @@
 //! Repeats a build whenever one of its sources changes.
 
+use jobq_config::Needs;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read;
@@ -33,7 +34,7 @@ pub(super) fn watch(
     mut build: impl FnMut(&Settings) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     let current_dir = std::env::current_dir().unwrap_or_default();
-    let (mut settings, _) = context.load_valid_parts()?;
+    let (mut settings, _) = context.load_valid_parts(Needs::Files)?;
     let mut announced = BTreeSet::new();
     loop {
         for dir in dirs() {
@@ -50,7 +51,7 @@ pub(super) fn watch(
 
         let Some(changed) = wait_for_change(scan, &sources, processes) else { return Ok(()) };
         print_stderr(format!("{} changed", changed.strip_prefix(&current_dir).unwrap_or(&changed).display()));
-        if let Ok((current, _)) = context.load_valid_parts() {
+        if let Ok((current, _)) = context.load_valid_parts(Needs::Files) {
             settings = current;
         }
     }

@@ -3,10 +3,11 @@
 mod bundler;
 mod changes;
 mod components;
-mod env_file;
 mod processes;
 mod worker;
 
+use jobq_config::Needs;
+use jobq_config::Settings;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
@@ -34,9 +35,6 @@ The handlers of external types run in a worker, which this command starts with
 your Node or Python, and restarts when a source file changes. The worker gets
 the `env` and `secrets` of those types, and always uses this daemon.
 
-The file `.env` beside jobq.toml is read once, at the start. It doesn't replace
-variables that are already set.
-
 Examples:
   jobq dev
   jobq dev src/handlers
@@ -50,13 +48,13 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let (settings, _) = context.load_valid_parts()?;
+    let (settings, _) = context.load_valid_parts(Needs::Files)?;
     let target = Target::find(args.dir.as_deref(), &settings)?;
-    let Some(settings_file) = &settings.file else {
+    if settings.file.is_none() {
         let failure = Failure::new(Code::NotFound, "there is no jobq.toml here");
         return Err(failure.hint("create one with `jobq init`, or name one with `--config`").into());
-    };
-    env_file::load(settings_file)?;
+    }
+    note_other_daemon(&settings, context);
     if args.dir.is_some() {
         target.check_manifests(&settings)?;
     } else {
@@ -73,6 +71,17 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let served = run::run_as(Role::Dev(dev), listening, context);
     let watched: Vec<_> = watchers.into_iter().map(Watcher::stop).collect();
     watched.into_iter().collect::<anyhow::Result<()>>().and(served)
+}
+
+/// Says so if the user's other commands won't reach this daemon.
+fn note_other_daemon(settings: &Settings, context: &Context) {
+    let Some(remote) = context.remote().ok().flatten() else { return };
+    let port = settings.server.listen.map(|address| address.port()).unwrap_or_default();
+    let is_own =
+        ["localhost", "127.0.0.1", "[::1]"].iter().any(|host| remote.url.ends_with(&format!("//{host}:{port}")));
+    if !is_own {
+        print_stderr(format!("note: JOBQ_URL is set, so other commands act on {} unless you add `--url=`", remote.url));
+    }
 }
 
 /// Says what is missing if the current directory is only half an application.

@@ -1,7 +1,10 @@
 //! Runs an application's external handlers in its own worker, and replaces that when anything that it uses changes.
 
-use std::collections::BTreeMap;
+use jobq_config::{EnvFile, SecretSource};
+use serde_json::Value;
+use std::fs;
 use std::path::Path;
+use std::path::{self, PathBuf};
 use std::thread;
 use std::time::Duration;
 
@@ -25,8 +28,12 @@ const RESTART_DELAY: Duration = Duration::from_secs(1);
 #[derive(Clone, PartialEq)]
 struct Inputs {
     job_types: Vec<String>,
-    /// The variables and secrets of these types, or why they can't be given.
-    variables: Result<BTreeMap<String, String>, String>,
+    settings_file: Option<PathBuf>,
+    env_file: EnvFile,
+    /// The tables of these types. The worker reads them itself, as it does in production.
+    tables: Vec<Value>,
+    /// The contents of the env file, and of the files that hold these types' secrets.
+    files: Vec<Option<Vec<u8>>>,
     url: Option<String>,
     grace: Duration,
     sources: Sources,
@@ -43,7 +50,11 @@ pub(super) fn supervise(application: &Application, phases: &Phases, processes: &
         thread::sleep(POLL_INTERVAL);
         let inputs = match phases.current() {
             Phase::Starting => continue,
-            Phase::Running { settings, url } => Inputs::read(application, &settings, url),
+            Phase::Running { settings, url } => {
+                // The daemon reports a syntax error, and the worker continues until it is corrected.
+                let Ok(written) = settings.as_written() else { continue };
+                Inputs::read(application, &settings, &written, url)
+            }
             Phase::Stopping => return,
         };
         // An editor may be saving several files.
@@ -90,18 +101,26 @@ fn start<'a>(
         let failure = Failure::new(Code::Problems, "this daemon doesn't serve its HTTP API");
         return Err(failure.hint("set `server.listen` to a free address").into());
     };
-    let variables = inputs.variables.clone().map_err(anyhow::Error::msg)?;
     let mut command = application.worker()?;
+    if let Some(file) = &inputs.settings_file {
+        command.arg("--config").arg(path::absolute(file)?);
+    }
+    match &inputs.env_file {
+        EnvFile::Default(file) if !file.is_file() => {}
+        EnvFile::Default(file) | EnvFile::Named(file) => _ = command.arg("--env-file").arg(path::absolute(file)?),
+        // Node looks at this flag too, and refuses an empty value.
+        EnvFile::None => _ = command.arg("--env-file=/dev/null"),
+    }
     command.args(["--dev", "--grace", &format!("{}ms", inputs.grace.as_millis()), "--"]).args(&inputs.job_types);
     // Whatever JOBQ_URL says, the jobs of another daemon must never run on code that is being edited.
-    command.envs(variables).env("JOBQ_URL", url);
+    command.env("JOBQ_URL", url);
     print_stderr(format!("starting a {} worker for {}", application.ecosystem.name(), inputs.job_types.join(", ")));
     processes.start(&mut command)
 }
 
 impl Inputs {
     /// Returns `None` if the application has no external handler.
-    fn read(application: &Application, settings: &Settings, url: Option<String>) -> Option<Self> {
+    fn read(application: &Application, settings: &Settings, written: &Value, url: Option<String>) -> Option<Self> {
         let external = application.handlers().into_iter().filter(|handler| handler.is_external(settings));
         let job_types: Vec<String> = external.map(|handler| handler.job_type).collect();
         if job_types.is_empty() {
@@ -111,8 +130,19 @@ impl Inputs {
         // The handlers may write any other file.
         sources.retain(|file| application.ecosystem.is_source(file));
         application.package_dirs().into_iter().for_each(|dir| sources.add_dir(dir));
-        let variables = variables_of(&job_types, settings);
-        Some(Self { job_types, variables, url, grace: settings.worker.shutdown_grace, sources })
+        let env_file = settings.variables.file();
+        let secrets = job_types.iter().flat_map(|job_type| settings.secret_variables(job_type));
+        let files = secrets.filter_map(SecretSource::file).chain(env_file.path());
+        Some(Self {
+            settings_file: settings.file.clone(),
+            env_file: env_file.clone(),
+            tables: job_types.iter().map(|job_type| written["jobs"][job_type].clone()).collect(),
+            files: files.map(|file| fs::read(file).ok()).collect(),
+            job_types,
+            url,
+            grace: settings.worker.shutdown_grace,
+            sources,
+        })
     }
 
     fn print_changed_file(&self, old: &Self, root: &Path) {
@@ -120,26 +150,4 @@ impl Inputs {
             print_stderr(format!("{} changed", file.strip_prefix(root).unwrap_or(file).display()));
         }
     }
-}
-
-/// The types share one process, as they do in production, so they must agree on each value.
-fn variables_of(job_types: &[String], settings: &Settings) -> Result<BTreeMap<String, String>, String> {
-    let mut variables = BTreeMap::new();
-    for job_type in job_types {
-        let mut own = settings.resolve(job_type).options.grants.env.clone();
-        for secret in settings.secret_variables(job_type) {
-            let value = secret.value(|name| std::env::var_os(name)).map_err(|problem| problem.summary())?;
-            own.insert(secret.name().to_owned(), value);
-        }
-        for (name, value) in own {
-            if variables.get(&name).is_some_and(|other| *other != value) {
-                return Err(format!(
-                    "`{job_type}` and another external type give {name} different values, but share one process; \
-                     rename one of the variables"
-                ));
-            }
-            variables.insert(name, value);
-        }
-    }
-    Ok(variables)
 }

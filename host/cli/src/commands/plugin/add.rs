@@ -1,5 +1,8 @@
 //! `jobq plugin add`: installs a bundled plugin with its settings.
 
+use jobq_config::Needs;
+use jobq_config::{UserDirs, Variables};
+use jobq_queue::JobType;
 use std::fs::{self, File, Permissions};
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::PermissionsExt;
@@ -51,7 +54,7 @@ struct Added {
 }
 
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings()?;
+    let settings = context.settings(Needs::Files)?;
     let plugin @ Bundled { name, wasm } = args.plugin;
     let Some(settings_file) = &settings.file else {
         let failure = Failure::new(Code::NotFound, "there is no jobq.toml here");
@@ -71,7 +74,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 
     let section = if settings.resolve(name).has_table() { None } else { Some(plugin.settings()?) };
     if let Some(section) = &section {
-        add_section(name, section, settings_file)?;
+        add_section(name, section, settings_file, &settings.variables)?;
     }
     if !is_current {
         install(wasm, &settings.plugins.dir, &file).with_context(|| format!("cannot write `{}`", file.display()))?;
@@ -106,7 +109,7 @@ fn destination(name: &str, settings: &Settings) -> Result<PathBuf, Failure> {
 
 /// Appends `section` to the settings file, and creates the directories that it grants. Changes nothing if a daemon
 /// would reject the resulting settings.
-fn add_section(name: &str, section: &str, file: &Path) -> anyhow::Result<()> {
+fn add_section(name: &str, section: &str, file: &Path, variables: &Variables) -> anyhow::Result<()> {
     let shown = file.display().to_string();
     let old = fs::read_to_string(file).with_context(|| format!("cannot read `{shown}`"))?;
     let addition = format!("{}\n{section}", if old.ends_with('\n') { "" } else { "\n" });
@@ -116,9 +119,10 @@ fn add_section(name: &str, section: &str, file: &Path) -> anyhow::Result<()> {
         let message = format!("nothing was changed, because `{shown}` would be invalid with [jobs.{name}]:\n{error}");
         Failure::new(Code::Conflict, message).hint(format!("write a section like this one, and try again:\n{section}"))
     };
+    let environment = Environment::new(variables.clone()).with_user_dirs(UserDirs::of_process());
+    let environment = environment.with_needs(Needs::Handler(JobType::parse(name)?));
     let (settings, mut problems) =
-        jobq_config::check_valid_parts(&(old + &addition), &shown, base, &Environment::of_process())
-            .map_err(refused)?;
+        jobq_config::check_valid_parts(&(old + &addition), &shown, base, &environment).map_err(refused)?;
     problems.extend(Exposure::default().problems(&settings));
     problems.retain(|problem| problem.affects(name));
     jobq_config::ConfigError::unless_empty(problems).map_err(refused)?;

@@ -1,5 +1,6 @@
 //! `jobq plugin build`: builds a project's handlers into the plugin directory. `jobq dev` and `jobq deploy` share this.
 
+use jobq_config::Needs;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
@@ -58,7 +59,7 @@ pub(crate) struct Args {
 }
 
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings()?;
+    let settings = context.settings(Needs::Files)?;
     let target = Target::find(args.dir.as_deref(), &settings)?;
     // An application may use only the SDK's client, and have no handler in Go.
     if let Some(module) = go::Module::containing(&target.dir).filter(go::Module::has_sdk) {

@@ -31,7 +31,7 @@ pub(super) fn run(context: &Context) -> anyhow::Result<Code> {
     });
     match listed {
         // A new project has handlers before it has a queue.
-        Err(error) if context.url().is_none() && exit::code_of(&error) == Code::NotFound => {
+        Err(error) if context.url()?.is_none() && exit::code_of(&error) == Code::NotFound => {
             let rows = PluginObject::without_daemon(&TypeStates::default(), &context.queue_settings_quietly()?);
             print(&rows, Some(caveat(&[])), Timestamp::now(), context)?;
         }

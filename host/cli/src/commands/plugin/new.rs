@@ -1,5 +1,6 @@
 //! `jobq plugin new`: creates a working handler from a template in the binary.
 
+use jobq_config::Needs;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write as _};
@@ -92,7 +93,7 @@ fn new_component(args: &Args, mut files: Vec<TemplateFile>, context: &Context) -
         let failure = Failure::usage(format!("the name of a component cannot start with `_`: `{}`", args.name));
         return Err(failure.hint("such a directory holds shared code, and isn't built").into());
     }
-    let settings = context.settings()?;
+    let settings = context.settings(Needs::Files)?;
     let current_dir = std::env::current_dir().context("cannot read the current directory")?;
     let project = project_root(&settings)?;
     let parent = args.dir.clone().unwrap_or_else(|| project.join(HANDLER_DIR));
@@ -149,7 +150,7 @@ fn new_component(args: &Args, mut files: Vec<TemplateFile>, context: &Context) -
 }
 
 fn new_script(args: &Args, ecosystem: Ecosystem, script: &TemplateFile, context: &Context) -> anyhow::Result<Report> {
-    let plugin_dir = context.settings()?.plugins.dir;
+    let plugin_dir = context.settings(Needs::Files)?.plugins.dir;
     let dir = match (&args.dir, Application::at(ecosystem, Path::new(""))) {
         (Some(dir), _) => dir.clone(),
         (None, Some(application)) => application.handler_dir,

@@ -1,21 +1,25 @@
 //! A plugin's file, and the settings of the type it would serve.
 
+use crate::client::Call;
+use crate::client::Client;
+use crate::context::Access;
+use jobq_config::Needs;
+use jobq_daemon::api::deployments::DeploymentObject;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use jobq_config::{Settings, suggest};
-use jobq_hosting::DeployedOptions;
+use hyper::body::Bytes;
+use jobq_config::{DeployedSettings, Settings, suggest};
 use jobq_queue::JobType;
 use jobq_sandbox::plugins::{Cache, LoadFileError, PluginTypes, Version, load_file, stem};
-use jobq_sandbox::table_of;
-use jobq_sandbox::{EngineError, LoadError, LoadOptions, Metering, Sandbox, UnknownImports};
+use jobq_sandbox::{EngineError, LoadError, LoadOptions, Metering, Sandbox, UnknownImports, table_of};
 use jobq_worker::JobTypeOptions;
 use tempfile::TempDir;
 
 use crate::compiler;
 use crate::context::Context;
-use crate::exit::{Code, Failure};
+use crate::exit::{self, Code, Failure};
 use crate::print::loading::while_loading;
 use crate::print::output::print_stderr;
 
@@ -49,7 +53,7 @@ struct DeployedCopy {
 
 impl PluginFile {
     pub(super) fn of(args: &FileArgs, context: &Context) -> anyhow::Result<Self> {
-        let settings = context.settings()?;
+        let settings = context.settings(Needs::Files)?;
         let job_type = job_type(args, &settings)?;
         let type_options = Arc::clone(settings.resolve(job_type.as_str()).options);
         Ok(Self { file: args.file.clone(), job_type, settings, type_options, deployed: None })
@@ -58,7 +62,7 @@ impl PluginFile {
     /// Like [`of`](Self::of), but if the settings have no job type with the file's name, uses the first type that the
     /// file serves.
     pub(super) fn as_served(args: &FileArgs, context: &Context) -> anyhow::Result<Self> {
-        let settings = context.settings()?;
+        let settings = context.settings(Needs::Files)?;
         let name = args.file.file_name().unwrap_or_default().to_string_lossy();
         let has_own_type = stem(&name).is_some_and(|own| settings.resolve(own).has_table());
         let served: Vec<&str> = settings.plugins.types_naming(&name).collect();
@@ -73,7 +77,7 @@ impl PluginFile {
 
     /// Uses `file` as the plugin of `job_type`. Without `file`, uses the plugin that a daemon would load.
     pub(super) fn of_type(job_type: &str, file: Option<PathBuf>, context: &Context) -> anyhow::Result<Self> {
-        let settings = context.settings()?;
+        let settings = context.settings(Needs::Files)?;
         let job_type = JobType::parse(job_type).map_err(|error| Failure::usage(error.to_string()))?;
         let type_options = Arc::clone(settings.resolve(job_type.as_str()).options);
         let (file, deployed) = match file {
@@ -209,20 +213,35 @@ fn code_of(
         return Ok((file, None));
     }
 
-    let store = context.open_to_read(settings)?;
-    let versions = context.block_on(async { Ok(store.deployments(job_type.clone()).await?) })?;
-    let Some(serving) = versions.first() else {
+    let Some((serving, code)) = context.call(Access::ReadQuietly, async |client| download(client, job_type).await)?
+    else {
         return Ok((file, None));
     };
-    let code = context.block_on(async { Ok(store.deployed_code(job_type.clone(), serving.spec.digest).await?) })?;
-    let code = code.with_context(|| format!("`{job_type}` has just been deleted"))?;
+    let extension = serving.language.map_or("", |language| language.extension(&code));
     print_stderr(format!(
         "note: the code of `{job_type}` is deployed; it runs here without its deployed limits, grants and secrets"
     ));
 
     let dir = tempfile::tempdir().context("cannot create a temporary directory")?;
-    let copy = dir.path().join(format!("{job_type}.{}", serving.spec.extension));
+    let copy = dir.path().join(format!("{job_type}.{extension}"));
     std::fs::write(&copy, code).with_context(|| format!("cannot write `{}`", copy.display()))?;
-    let DeployedOptions { export, unknown_imports, .. } = DeployedOptions::read(job_type, &serving.spec, settings)?;
+    let name = job_type.as_str();
+    let default = settings.plugins.source(name, String::new()).options.unknown_imports;
+    let DeployedSettings { export, unknown_imports, .. } =
+        DeployedSettings::read(&serving.settings.unwrap_or_default(), name, JobTypeOptions::default(), default);
     Ok((copy, Some(DeployedCopy { _dir: dir, export, unknown_imports })))
+}
+
+/// Returns the newest version of a type and its code, if it is deployed with code.
+async fn download(client: &Client, job_type: &JobType) -> anyhow::Result<Option<(DeploymentObject, Bytes)>> {
+    let newest: DeploymentObject = match client.send(Call::get(format!("/v1/types/{job_type}"))).await {
+        Err(error) if exit::code_of(&error) == Code::NotFound => return Ok(None),
+        read => read.context("cannot get the deployed code; name a local file to run instead")?,
+    };
+    if newest.language.is_none() {
+        return Ok(None);
+    }
+    let code =
+        client.fetch(Call::get(format!("/v1/types/{job_type}/code")).query("version", newest.version.version)).await?;
+    Ok(Some((newest, code)))
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod dev;
 
+use jobq_config::Needs;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -13,7 +14,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 use self::dev::Dev;
-use crate::context::{self, Context};
+use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::attempts::print_attempts;
 use crate::print::log::LogArgs;
@@ -246,8 +247,11 @@ async fn describe_remaining(store: &dyn Monitor) -> Result<Vec<String>, jobq_que
 /// Loads the settings on another thread, because an unresponsive file system may block forever. Returns `None` if a
 /// stop signal arrives first.
 async fn load_settings(context: &Context, signals: &mut Signals) -> Option<anyhow::Result<StartupSettings>> {
-    let location = context.location();
-    let reading = tokio::task::spawn_blocking(|| StartupSettings::load(location, context::environment()));
+    let context = context.clone();
+    let reading = tokio::task::spawn_blocking(move || {
+        let (location, environment) = context.sources(Needs::Everything)?;
+        StartupSettings::load(location, environment)
+    });
     tokio::select! {
         read = reading => Some(read.context("reading the settings failed").and_then(|settings| Ok(settings?))),
         () = signals.stop() => None,
