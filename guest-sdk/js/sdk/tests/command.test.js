@@ -156,8 +156,39 @@ test('named types need no jobq.toml', async (t) => {
   assert.equal((await run(program, {}, 'other')).result, 'served')
 })
 
+const WITH_VARIABLES = `
+[grants.shared]
+env = { REGION = "\${REGION:-eu}" }
+[jobs.work]
+handler = "external"
+grants = ["shared"]
+env = { API = "https://\${HOST}" }
+secrets = { KEY = { env = "LOCAL_KEY" }, TOKEN = { file = "token" } }
+dirs = [{ host = "/tmp", guest = "/tmp" }]
+[jobs.sandboxed]
+env = { UNUSED = "\${UNSET}" }
+`
+
+test('a handler gets the variables of its type and of the env file', async (t) => {
+  const files = {
+    'jobq.toml': WITH_VARIABLES,
+    '.env': 'HOST=localhost\nLOCAL_KEY=development\nREGION=local',
+    'production.env': 'HOST=example.com\nLOCAL_KEY=production',
+    token: 'from a file\n',
+    'jobs/work.js': 'const { API, KEY, TOKEN, REGION, HOST } = process.env\nexport const handle = () => [API, KEY, TOKEN, REGION, HOST]',
+  }
+  const local = startWorker(t, files)
+  assert.deepEqual((await run(local)).result, ['https://localhost', 'development', 'from a file', 'local', 'localhost'])
+  local.kill('SIGTERM')
+  await local.exit
+
+  const { result } = await run(startWorker(t, files, '--env-file', 'production.env', 'work'))
+  assert.deepEqual(result, ['https://example.com', 'production', 'from a file', 'eu', 'example.com'])
+})
+
 test('a worker that cannot start says why, and exits with 2', async (t) => {
   const valid = { 'jobs/work.ts': SERVING }
+  const withTable = (/** @type {string} */ keys) => ({ ...valid, 'jobq.toml': EXTERNAL + keys })
   /** @type {[Record<string, string | undefined>, string[], RegExp][]} */
   const cases = [
     [{ 'jobs/work.ts': 'export function handle( {' }, [], /jobs\/work\.ts cannot be loaded[^]*work\.ts:1:\d+/],
@@ -165,9 +196,19 @@ test('a worker that cannot start says why, and exits with 2', async (t) => {
     [{ 'jobs/work.js': "throw new Error('no database')" }, [], /jobs\/work\.js cannot be loaded[^]*no database/],
     [{ 'jobs/work.ts': 'export function handler() {}' }, [], /jobs\/work\.ts doesn't export `handle`/],
     [{ ...valid, 'jobs/work.js': SERVING }, [], /jobs\/work\.ts and jobs\/work\.js both handle `work`/],
-    [{ ...valid, 'jobq.toml': undefined }, [], /cannot read jobq\.toml: ENOENT.*Use `--config`/],
+    [{ ...valid, 'jobq.toml': undefined }, [], /cannot read jobq\.toml: there is no such file.*Use `--config`/],
     [{ ...valid, 'jobq.toml': '[jobs' }, [], /cannot read jobq\.toml: Invalid TOML/],
     [{ ...valid, 'jobq.toml': '' }, [], /no JavaScript or TypeScript handler in jobs is external/],
+    [withTable('env = { A = "${UNSET}" }'), [], /the settings of `work` cannot be expanded: the variable UNSET is not set/],
+    [withTable('secrets = { KEY = { env = "UNSET" } }'), [], /the secret `KEY` of `work` is not set/],
+    [withTable('dirs = [{ host = "data", guest = "/data" }]'), [], /`work` expects .*\/data at \/data/],
+    [
+      { ...withTable('env.A = "1"\n[jobs.other]\nhandler = "external"\nenv.A = "2"'), 'jobs/other.js': SERVING },
+      [],
+      /`other` and another external type give A different values/,
+    ],
+    [{ ...valid, '.env': 'JOBQ_JOBS__WORK__ENV__A=1' }, [], /a worker doesn't apply JOBQ_JOBS__WORK__ENV__A/],
+    [{ ...valid, 'a.env': 'JOBQ_URL=http://other' }, ['--env-file', 'a.env'], /JOBQ_URL has one value in the environment/],
     [valid, ['other'], /`other` has no handler: expected jobs\/other\.ts or \.js/],
     [valid, ['--concurency', '1'], /Unknown option '--concurency'/],
     [valid, ['--grace', 'soon'], /"soon" is not a duration/],

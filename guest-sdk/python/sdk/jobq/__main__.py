@@ -10,20 +10,23 @@ from pathlib import Path
 
 from . import Client, JobqError, Worker
 from .worker.attempt import current_attempt
-from .worker.handler_files import UsageError, external_types, load_handler
+from .worker.handler_files import external_types, load_handler
+from .worker.project import Project
+from .worker.variables import UsageError
 
 DESCRIPTION = """Runs the handlers in jobs/ whose types have `handler = "external"` in jobq.toml, until SIGTERM or
-Ctrl-C. JOBQ_URL and JOBQ_TOKEN name the daemon. Exits with 2 if it cannot start, and with 1 if a handler hangs."""
+Ctrl-C. JOBQ_URL and JOBQ_TOKEN name the daemon. The process gets the variables of the env file, and the `env` and
+`secrets` of its types. Exits with 2 if it cannot start, and with 1 if a handler hangs."""
 
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m jobq")
     commands = parser.add_subparsers(required=True, metavar="worker")
     add = commands.add_parser("worker", help="run the external handlers", description=DESCRIPTION).add_argument
-    settings_file = os.environ.get("JOBQ_CONFIG") or "jobq.toml"
-    add("types", nargs="*", metavar="TYPE", help="run these handlers, and don't read jobq.toml")
+    add("types", nargs="*", metavar="TYPE", help="run only these handlers")
     add("--dir", type=Path, default="jobs", help="the directory of the handlers (default: jobs)")
-    add("--config", type=Path, default=settings_file, help="the settings file (default: JOBQ_CONFIG, or jobq.toml)")
+    add("--config", help="the settings file (default: JOBQ_CONFIG, or jobq.toml)")
+    add("--env-file", help="a file of variables (default: .env beside the settings file)")
     add("--concurrency", type=int, default=8, help="the maximum number of concurrent jobs (default: 8)")
     add("--grace", default="30s", help="how long running jobs have to finish on shutdown (default: 30s)")
     add("--dev", action="store_true", help="for `jobq dev`: log only errors, and stop when stdin is closed")
@@ -31,9 +34,14 @@ def parse_arguments() -> argparse.Namespace:
 
 
 def create_worker(arguments: argparse.Namespace) -> Worker:
-    types = arguments.types or external_types(arguments.config, arguments.dir)
-    # The handlers may load a `.env` with JOBQ_URL, but that must not replace the daemon of `jobq dev`.
-    url = os.environ.get("JOBQ_URL") if arguments.dev else None
+    project = Project(arguments.config, arguments.env_file)
+    types = arguments.types or external_types(project, arguments.dir)
+    # Neither the env file nor one that the handlers load may replace the daemon of `jobq dev`.
+    url = os.environ.get("JOBQ_URL") if arguments.dev else project.url()
+    for type in types:
+        project.check_paths(type)
+    os.environ.update(project.variables_for(types))
+
     handlers = {type: load_handler(arguments.dir, type) for type in types}
     worker = Worker(Client(url), concurrency=arguments.concurrency, grace=arguments.grace)
     for type, handle in handlers.items():

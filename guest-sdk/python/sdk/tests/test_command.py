@@ -215,6 +215,57 @@ class LoadingTest(CommandTest):
         self.assertEqual(self.output().count("works on"), 1)
 
 
+class VariablesTest(CommandTest):
+    def test_a_handler_gets_the_variables_of_its_type_and_of_the_env_file(self) -> None:
+        settings = """
+            [grants.shared]
+            env = { REGION = "${REGION:-eu}" }
+            [jobs.work]
+            handler = "external"
+            grants = ["shared"]
+            env = { API = "https://${HOST}" }
+            secrets = { KEY = { env = "LOCAL_KEY" }, TOKEN = { file = "token" } }
+            dirs = [{ host = "/tmp", guest = "/tmp" }]
+            [jobs.sandboxed]
+            env = { UNUSED = "${UNSET}" }
+        """
+        handler = """
+            import os
+
+            VALUES = [os.environ[name] for name in ["API", "KEY", "TOKEN", "REGION", "HOST"]]
+
+            def handle(payload): return VALUES
+        """
+        self.write({"jobq.toml": settings, "jobs/work.py": handler, "token": "from a file\n"})
+        self.write({".env": "HOST=localhost\nLOCAL_KEY=development\nREGION=local"})
+        self.write({"production.env": "HOST=example.com\nLOCAL_KEY=production"})
+        local = self.launch()
+        self.assertEqual(self.result(), ["https://localhost", "development", "from a file", "local", "localhost"])
+        local.terminate()
+        local.wait(WAIT_TIMEOUT)
+
+        self.launch("--env-file", "production.env", "work")
+        self.assertEqual(self.result(), ["https://example.com", "production", "from a file", "eu", "example.com"])
+
+    def test_a_handler_never_runs_with_other_variables_or_paths_than_in_the_sandbox(self) -> None:
+        self.write({"jobs/work.py": ECHO, "jobs/other.py": ECHO})
+        refusals = {
+            'env = { A = "${UNSET}" }': "the variable UNSET is not set",
+            'secrets = { KEY = { env = "UNSET" } }': "the secret `KEY` of `work` is not set",
+            'dirs = [{ host = "data", guest = "/data" }]': "at /data, but a worker can't map paths",
+            'env.A = "1"\n[jobs.other]\nhandler = "external"\nenv.A = "2"': "give A different values",
+        }
+        for keys, message in refusals.items():
+            self.write({"jobq.toml": SETTINGS + keys})
+            self.assertIn(message, self.refusal())
+
+    def test_a_variable_is_not_silently_ignored(self) -> None:
+        self.write({"jobq.toml": SETTINGS, "jobs/work.py": ECHO, "other.env": "JOBQ_URL=http://other"})
+        self.assertIn("JOBQ_URL has one value in the environment", self.refusal("--env-file", "other.env"))
+        self.write({".env": "JOBQ_JOBS__WORK__ENV__A=1"})
+        self.assertIn("a worker doesn't apply JOBQ_JOBS__WORK__ENV__A", self.refusal())
+
+
 class RefusalTest(CommandTest):
     def test_a_broken_handler_is_named_with_its_problem(self) -> None:
         for source, pattern in [

@@ -1,37 +1,37 @@
 // Finds and imports the handlers that the worker command runs.
 
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { createRequire, Module } from 'node:module'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
-import { parse } from 'smol-toml'
 import { register as registerCommonJs } from 'tsx/cjs/api'
 import { register as registerModules } from 'tsx/esm/api'
 
 import * as sdk from '../index.js'
+import { UsageError } from './usage-error.js'
 
 /** @import { Handler } from '../handler/types.js' */
+/** @import { Project } from './project.js' */
 
 const EXTENSIONS = ['ts', 'js', 'mts', 'mjs', 'cts', 'cjs', 'tsx', 'jsx']
-
-/** A problem with the command line or the application. */
-export class UsageError extends Error {}
 
 /**
  * Returns the external types that have a handler in `dir`. Other workers run the rest. No other file is ever imported
  * as a handler, because its code is meant for the sandbox.
- * @param {string} settingsFile
+ * @param {Project} project
  * @param {string} dir
  */
-export function externalTypes(settingsFile, dir) {
-  const tables = Object.entries(readSettings(settingsFile).jobs ?? {})
-  const external = tables.filter(([, table]) => table.handler === 'external').map(([type]) => type)
-  const types = external.filter((type) => filesOf(dir, type).length > 0)
+export function externalTypes(project, dir) {
+  if (!existsSync(project.file)) {
+    const remedy = 'Use `--config`, or name the job types to run'
+    throw new UsageError(`cannot read ${project.file}: there is no such file. ${remedy}`)
+  }
+  const types = project.externalTypes().filter((type) => filesOf(dir, type).length > 0)
   if (types.length === 0) {
     throw new UsageError(
       `no JavaScript or TypeScript handler in ${dir} is external: ` +
-        `add \`handler = "external"\` to its [jobs.NAME] in ${settingsFile}`,
+        `add \`handler = "external"\` to its [jobs.NAME] in ${project.file}`,
     )
   }
   return types
@@ -85,16 +85,3 @@ async function loadHandler(dir, type) {
 
 /** @type {(dir: string, type: string) => string[]} */
 const filesOf = (dir, type) => EXTENSIONS.map((extension) => join(dir, `${type}.${extension}`)).filter(existsSync)
-
-/**
- * @param {string} file
- * @returns {{ jobs?: Record<string, { handler?: unknown }> }}
- */
-function readSettings(file) {
-  try {
-    return parse(readFileSync(file, 'utf8').replace(/^\uFEFF/, ''), { integersAsBigInt: 'asNeeded' })
-  } catch (error) {
-    const problem = /** @type {Error} */ (error).message.split('\n')[0]
-    throw new UsageError(`cannot read ${file}: ${problem}. Use \`--config\`, or name the job types to run`)
-  }
-}

@@ -6,16 +6,20 @@ import { parseArgs } from 'node:util'
 import { Client } from '../client/client.js'
 import { JobqError } from '../errors.js'
 import { Worker } from '../worker/worker.js'
-import { externalTypes, loadHandlers, UsageError } from './handlers.js'
+import { externalTypes, loadHandlers } from './handlers.js'
+import { Project } from './project.js'
+import { UsageError } from './usage-error.js'
 
 const HELP = `Usage: jobq-sdk worker [OPTIONS] [TYPE...]
 
 Runs the handlers in jobs/ whose types have \`handler = "external"\` in jobq.toml, until SIGTERM or Ctrl-C.
-With TYPE, runs those handlers, and doesn't read jobq.toml. JOBQ_URL and JOBQ_TOKEN name the daemon.
+With TYPE, runs only those handlers. JOBQ_URL and JOBQ_TOKEN name the daemon. The process gets the
+variables of the env file, and the \`env\` and \`secrets\` of its types.
 
 Options:
   --dir DIR          The directory of the handlers [default: jobs]
   --config FILE      The settings file [default: jobq.toml] [env: JOBQ_CONFIG]
+  --env-file FILE    A file of variables [default: .env beside the settings file]
   --concurrency N    The maximum number of concurrent jobs [default: 8]
   --grace DURATION   How long running jobs have to finish on shutdown [default: 30s]
   --dev              For \`jobq dev\`: log only errors, and stop when stdin is closed
@@ -24,7 +28,8 @@ Exits with 2 if it cannot start, and with 1 if a handler hangs.`
 
 const OPTIONS = /** @type {const} */ ({
   dir: { type: 'string', default: 'jobs' },
-  config: { type: 'string', default: process.env.JOBQ_CONFIG || 'jobq.toml' },
+  config: { type: 'string' },
+  'env-file': { type: 'string' },
   concurrency: { type: 'string', default: '8' },
   grace: { type: 'string', default: '30s' },
   dev: { type: 'boolean' },
@@ -43,9 +48,14 @@ async function createWorker() {
     process.exit(values.help ? 0 : 2)
   }
 
-  // The handlers may load a `.env` with JOBQ_URL, but that must not replace the daemon of `jobq dev`.
-  const url = values.dev ? process.env.JOBQ_URL : undefined
-  const handlers = await loadHandlers(values.dir, named.length > 0 ? named : externalTypes(values.config, values.dir))
+  const project = new Project({ config: values.config, envFile: values['env-file'] })
+  const types = named.length > 0 ? named : externalTypes(project, values.dir)
+  // Neither the env file nor one that the handlers load may replace the daemon of `jobq dev`.
+  const url = values.dev ? process.env.JOBQ_URL : project.url()
+  for (const type of types) project.checkPaths(type)
+  Object.assign(process.env, project.variablesFor(types))
+
+  const handlers = await loadHandlers(values.dir, types)
   const logger = values.dev ? ONLY_ERRORS : console
   const options = { concurrency: Number(values.concurrency), grace: values.grace, logger }
   const worker = new Worker(new Client(url), options)

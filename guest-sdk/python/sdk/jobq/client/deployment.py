@@ -22,8 +22,10 @@ class DeployedType:
 class DeployedVersion(DeployedType):
     """One version of a deployed job type."""
 
-    language: Language
-    code_sha256: str
+    language: Language | None
+    """`None` for an external type."""
+    code_sha256: str | None
+    """`None` for an external type."""
     code_bytes: int
     settings: dict[str, Any]
     """As they were deployed."""

@@ -3,32 +3,27 @@
 import importlib
 import importlib.util
 import sys
-import tomllib
 from collections.abc import Callable
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
+from .project import Project
+from .variables import UsageError
 
-class UsageError(Exception):
-    """A problem with the command line or the application."""
 
-
-def external_types(settings_file: Path, directory: Path) -> list[str]:
+def external_types(project: Project, directory: Path) -> list[str]:
     """Returns the external types that have a handler in `directory`. Other workers run the rest.
 
     No other file is ever imported as a handler, because its code is meant for the sandbox.
     """
-    try:
-        tables = tomllib.loads(settings_file.read_text("utf-8-sig")).get("jobs", {})
-    except (OSError, ValueError) as error:
+    if not project.file.exists():
         raise UsageError(
-            f"cannot read {settings_file}: {error}. Use `--config`, or name the job types to run"
-        ) from None
-    external = [type for type, table in tables.items() if table.get("handler") == "external"]
-    types = [type for type in external if (directory / f"{type}.py").is_file()]
+            f"cannot read {project.file}: there is no such file. Use `--config`, or name the job types to run"
+        )
+    types = [type for type in project.external_types() if (directory / f"{type}.py").is_file()]
     if not types:
-        remedy = f'add `handler = "external"` to its [jobs.NAME] in {settings_file}'
+        remedy = f'add `handler = "external"` to its [jobs.NAME] in {project.file}'
         raise UsageError(f"no Python handler in {directory} is external: {remedy}")
     return types
 

@@ -12,8 +12,8 @@
 
 /**
  * @typedef {object} VersionDetails
- * @property {Language} language
- * @property {string} codeSha256
+ * @property {Language | null} language `null` for an external type
+ * @property {string | null} codeSha256 `null` for an external type
  * @property {number} codeBytes
  * @property {Record<string, any>} settings as they were deployed
  * @property {string[]} secrets the names of the secrets; their values can't be read
