@@ -25,6 +25,7 @@ const BACKENDS: &[(&str, &[Backend])] = &[
     ("daemon::damage", &[Sqlite, Postgres]),
     ("daemon::hosts", &[Postgres]),
     ("daemon::shared_server", &[Postgres]),
+    ("deployments::interrupted", &[Sqlite, Postgres]),
     ("isolation::large_writes", &[Postgres]),
     ("server::events", &[Sqlite, Postgres]),
     ("server::idempotency", &[Sqlite, Postgres]),
@@ -55,6 +56,7 @@ const SLOW_ON_POSTGRES: &[&str] = &[
     "deployments::ceiling",
     "deployments::fleet",
     "deployments::idle",
+    "deployments::releases",
     "deployments::schedules",
     "deployments::secrets",
     "deployments::usage",
@@ -78,6 +80,7 @@ const SLOW_ON_POSTGRES: &[&str] = &[
     "server::writes",
     "tenants::limits",
     "tenants::management",
+    "tenants::releases",
 ];
 
 fn main() -> std::process::ExitCode {

@@ -21,7 +21,7 @@ env = { GREETING = 'hello' }
 /// Prints what it was given, and runs until its stdin closes.
 const WORKER: &str = r#"#!/bin/sh
 code=$(cat jobs/report.js)
-echo "started $code with $GREETING $DATABASE_URL $JOBQ_URL: $*" >&2
+echo "started $code with $JOBQ_URL: $*" >&2
 [ "$code" != broken ] || exit 2
 [ "$code" != crashing ] || [ -e crashed ] || { touch crashed; exit 1; }
 [ "$code" != spawning ] || { sleep 1000 & echo "spawned $!" >&2; }
@@ -49,20 +49,29 @@ fn start(project: &TestProject, command: &str) -> Daemon {
 }
 
 #[test]
-fn dev_gives_the_worker_its_own_daemon_and_the_variables_of_its_types() {
+fn dev_gives_the_worker_its_own_daemon_and_restarts_it_when_its_variables_change() {
     let project = application(SETTINGS);
     let mut dev = start(&project, "dev");
     let running = dev.await_line("jobq is running");
     let (_, url) = running.split_once("dashboard at ").unwrap();
     let started = dev.await_any_line("started one");
-    assert!(started.starts_with(&format!("started one with hello pa$$word 1 {url}: worker")), "{started}");
+    assert!(started.starts_with(&format!("started one with {url}: worker")), "{started}");
+    for (flag, file) in [("--config", "jobq.toml"), ("--env-file", ".env")] {
+        assert!(started.contains(&format!("{flag} {}", project.path(file).display())), "{started}");
+    }
+    dev.await_any_line("other commands act on https://production.example.com");
     assert!(started.ends_with(" -- report"), "{started}");
 
     project.configure(&SETTINGS.replace("hello", "hola"));
-    dev.await_line("started one with hola");
+    let await_starts = |dev: &Daemon, count| {
+        eventually("another worker", || (dev.log().matches("started one").count() == count).then_some(()));
+    };
+    await_starts(&dev, 2);
+    fs::write(project.path(".env"), "LOCAL_DATABASE=another one").unwrap();
+    await_starts(&dev, 3);
     dev.signal("TERM");
     assert!(dev.await_end().success());
-    eventually("both workers to stop", || (dev.log().matches("stopped one").count() == 2).then_some(()));
+    eventually("all workers to stop", || (dev.log().matches("stopped one").count() == 3).then_some(()));
 }
 
 #[test]
@@ -106,18 +115,9 @@ fn the_worker_of_a_killed_dev_stops() {
 
 #[test]
 fn dev_explains_why_it_starts_no_worker() {
-    let conflicting = format!("{SETTINGS}[jobs.second]\nhandler = 'external'\nenv = {{ GREETING = 'hi' }}");
-    let project = application(&conflicting);
-    fs::write(project.path("jobs/second.js"), "").unwrap();
-    let mut dev = start(&project, "dev");
-    dev.await_line("give GREETING different values");
-
+    let project = application(SETTINGS);
     fs::remove_file(project.path("node_modules/.bin/jobq-sdk")).unwrap();
-    fs::remove_file(project.path("jobs/second.js")).unwrap();
-    dev.await_line("external handlers need the package jobq-sdk");
-    project.configure(&SETTINGS.replace("LOCAL_DATABASE", "UNSET_DATABASE"));
-    dev.await_line("the secret `DATABASE_URL` of `report` is not set");
-    assert!(!dev.log().contains("started "), "{}", dev.log());
+    start(&project, "dev").await_line("external handlers need the package jobq-sdk");
 }
 
 #[test]
@@ -130,21 +130,9 @@ fn a_bad_env_file_is_refused_without_showing_it() {
 }
 
 #[test]
-fn dev_says_what_it_has_not_read_from_the_env_file() {
-    let project = application("[jobs.report]\nhandler = 'external'");
-    fs::write(project.path(".env"), "\u{feff}HASH=a#b\nURL=${HOST}/a\nQUOTED='${x}#'\nPLAIN=1 # comment\n").unwrap();
-    let mut dev = start(&project, "dev");
-    dev.await_any_line("HASH was skipped");
-    dev.await_any_line("URL was skipped");
-    dev.await_line("started one");
-    assert_eq!(dev.log().matches("was skipped").count(), 2, "{}", dev.log());
-    fs::write(project.path(".env"), "").unwrap();
-    dev.await_line("restart `jobq dev` to read it");
-}
-
-#[test]
 fn run_needs_no_secret_of_an_external_type_and_starts_no_worker() {
     let project = application(SETTINGS);
+    fs::remove_file(project.path(".env")).unwrap();
     let mut daemon = start(&project, "run");
     daemon.await_line("`report` (external workers)");
     assert_eq!(project.reload().code, 0);
@@ -155,7 +143,7 @@ fn run_needs_no_secret_of_an_external_type_and_starts_no_worker() {
 fn check_says_that_the_grants_are_not_enforced() {
     let output = application(SETTINGS).jobq(&["check"]);
     assert_eq!(output.code, 0, "{output:?}");
-    let note = "`report` is external, so these settings aren't enforced: `memory`, `env`, `grants`.";
+    let note = "`report` is external, so these settings aren't enforced: `memory`.";
     assert!(format!("{}{}", output.stdout, output.stderr).contains(note), "{output:?}");
 }
 

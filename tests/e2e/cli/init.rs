@@ -20,7 +20,7 @@ fn init_creates_a_queue_that_checks_without_a_note() {
     let checked = project.command(&["check"]).current_dir(project.path("new/queue")).output().unwrap();
     let checked = String::from_utf8(checked.stdout).unwrap();
     assert_eq!(checked, "0 problems, 0 notes; types that can be served: none\n");
-    assert_eq!(fs::read_to_string(project.path("new/queue/.gitignore")).unwrap(), "/jobq.db*\n/.jobq/\n.env\n");
+    assert_eq!(fs::read_to_string(project.path("new/queue/.gitignore")).unwrap(), "/jobq.db*\n/.jobq/\n.env\n*.env\n");
 }
 
 /// Uncommenting the keys of the generated file must change no setting, except in the example job type at its end.
@@ -62,7 +62,7 @@ fn init_keeps_other_files_that_exist() {
     fs::write(project.path("AGENTS.md"), "mine\n").unwrap();
     let output = project.jobq(&["init"]);
     assert_eq!(output.code, 0, "{output:?}");
-    assert_eq!(fs::read_to_string(project.path(".gitignore")).unwrap(), "target\n.env\n/jobq.db*\n/.jobq/\n");
+    assert_eq!(fs::read_to_string(project.path(".gitignore")).unwrap(), "target\n.env\n/jobq.db*\n/.jobq/\n*.env\n");
     assert_eq!(fs::read_to_string(project.path("AGENTS.md")).unwrap(), "mine\n");
     assert!(project.path("AGENTS.jobq.md").exists() && output.stderr.contains("refer to `AGENTS.jobq.md`"));
     assert!(project.jobq(&["check"]).stdout.contains("types that can be served: echo"));

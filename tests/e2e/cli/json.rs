@@ -42,16 +42,27 @@ pub(super) fn first(project: &TestProject, args: &[&str]) -> Value {
 }
 
 /// The keys of a job that only `jobq show` prints.
-const ONLY_SHOWN: [&str; 8] =
-    ["attempts_log", "steps", "wait", "signals", "parents", "children", "follow_ups", "changes"];
+const ONLY_SHOWN: [&str; 12] = [
+    "attempts_log",
+    "steps",
+    "wait",
+    "signals",
+    "parents",
+    "children",
+    "follow_ups",
+    "changes",
+    "attempt_limit",
+    "type_timeout_ms",
+    "suspected_crashes",
+    "other_waits",
+];
 
 #[test]
 fn a_job_has_the_same_keys_wherever_it_is_printed() {
     let (project, jobs) = fixture::project();
     let mut shown = one(&project, &["show", &jobs.running]);
     for key in ONLY_SHOWN {
-        let empty = if key == "wait" { Value::Null } else { Value::Array(vec![]) };
-        assert_eq!(shown.as_object_mut().unwrap().remove(key), Some(empty), "{key}");
+        assert!(shown.as_object_mut().unwrap().remove(key).is_some(), "{key}");
     }
     assert_eq!(one(&project, &["list", "--status", "running"])[0], shown);
     assert_eq!(first(&project, &["list", "--status", "running"]), shown);

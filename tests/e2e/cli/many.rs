@@ -83,7 +83,7 @@ fn many_ids_are_committed_together() {
     sql.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(())).unwrap();
     let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
     let output = project.jobq(&[&["retry"][..], &ids].concat());
-    assert_eq!((output.code, output.stderr.lines().count()), (0, 1_201), "{output:?}");
+    assert_eq!((output.code, output.stderr.matches("is now pending").count()), (0, 1_201), "{output:?}");
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'pending'"), 1_201);
     let written = std::fs::metadata(project.path("jobq.db-wal")).unwrap().len();
     assert!(written < 3 << 20, "{written} bytes of log for 1,201 jobs");

@@ -2,6 +2,7 @@
 
 mod backup;
 mod bench;
+mod both_ways;
 mod broken_pipe;
 mod check;
 mod delete;
@@ -10,6 +11,7 @@ mod dependencies;
 mod dev;
 mod docs;
 mod enqueue;
+mod env_file;
 mod errors;
 mod external_handlers;
 mod file_modes;

@@ -49,7 +49,7 @@ fn a_reload_changes_the_limits_and_reports_it() {
     let mut daemon = project.daemon();
     daemon.await_any_line("`echo` has new limits on this queue: max_running 3, per group rate 5/1m");
     let output = project.jobq(&["enqueue", "echo"]);
-    assert!(output.stderr.contains("the job has no `--group`"), "{output:?}");
+    assert!(output.stderr.contains("the job has no group"), "{output:?}");
     await_completed(&project, 1);
     project.configure("[jobs.echo]\nrate = \"2/1h\"\n");
     daemon.signal("HUP");

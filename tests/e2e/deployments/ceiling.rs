@@ -42,11 +42,10 @@ fn a_setting_beyond_the_ceiling_is_refused_with_its_key_and_its_bound() {
         ("enqueue", json!(["zeta.a"]), "acme.*"),
         ("enqueue", json!(["*"]), "acme.*"),
         ("read_results", json!(["acme2.a"]), "acme.*"),
-        ("dirs", json!([{ "host": "/", "guest": "/host" }]), "operator"),
+        ("dirs", json!([{ "guest": "/host" }]), "/host"),
         ("secrets", json!({ "API_KEY": { "env": "JOBQ_SECRET_KEY" } }), "operator"),
-        ("private_hosts", json!(["db.example.com"]), "operator"),
+        ("private_hosts", json!(["db.example.com"]), "db.example.com"),
         ("plugin", json!("other.wasm"), "operator"),
-        ("handler", json!("external"), "operator"),
         ("priority", json!(100), "operator"),
         ("max_types", json!(1000), "operator"),
     ] {
@@ -57,6 +56,8 @@ fn a_setting_beyond_the_ceiling_is_refused_with_its_key_and_its_bound() {
     let header = json!({ "origin": "https://api.example.com", "headers": { "x-key": { "env": "JOBQ_SECRET_KEY" } } });
     for (key, value) in [
         ("http", json!([header])),
+        ("dirs", json!([{ "host": "/", "guest": "/host" }])),
+        ("handler", json!("external")),
         ("timeuot", json!("1s")),
         ("stdin", json!("only programs have it")),
         ("timeout", Value::Null),

@@ -14,7 +14,7 @@ fn multiply(served: &Served, count: u32) {
         "WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n + 1 < {count})
          INSERT INTO jobs__deployments
          SELECT 'acme.' || n, number, digest, deployed_at, deployed_by, extension, code_digest, settings, secret_names,
-                sealed_secrets, code
+                sealed_secrets, owner, code_bytes
          FROM numbers, jobs__deployments"
     ));
 }

@@ -4,6 +4,8 @@ mod ceiling;
 mod command;
 mod fleet;
 mod idle;
+mod interrupted;
+mod releases;
 mod schedules;
 mod secrets;
 pub(crate) mod support;

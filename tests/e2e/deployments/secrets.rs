@@ -113,3 +113,18 @@ fn secrets_that_are_copied_to_another_type_do_not_decrypt() {
     served.add_job("acme.a", &json!({}));
     served.project.await_plugin("acme.a", "broken");
 }
+
+#[test]
+fn a_local_rollback_restores_no_secrets_that_the_daemons_cannot_decrypt() {
+    let served = start("");
+    served.deploy("acme.a", &measuring(json!({ "ONE": VALUE })));
+    let served = served.restart(&format!("{NEW_KEY},{KEY}"));
+    served.deploy("acme.a", &measuring(Value::Null));
+    let served = served.restart(NEW_KEY);
+    let roll_back =
+        |key: &str| served.project.command(&["rollback"]).env("JOBQ_SECRET_KEY", key).output().unwrap().status.code();
+    assert_eq!(["", KEY, NEW_KEY].map(roll_back), [Some(4); 3]);
+
+    assert_eq!(roll_back(&format!("{NEW_KEY},{KEY}")), Some(0));
+    assert_eq!(served.result("acme.a"), "21 0");
+}

@@ -10,6 +10,8 @@ const OPERATIONS: &[&str] = &[
     "get /metrics",
     "get /readyz",
     "get /v1/daemons",
+    "get /v1/daemons/reload",
+    "post /v1/daemons/reload",
     "post /v1/daemons/{worker}/pause",
     "post /v1/daemons/{worker}/resume",
     "get /v1/dead",
@@ -23,16 +25,21 @@ const OPERATIONS: &[&str] = &[
     "get /v1/jobs/count",
     "post /v1/jobs/delete",
     "post /v1/jobs/retry",
+    "post /v1/jobs/wait",
     "delete /v1/jobs/{id}",
     "get /v1/jobs/{id}",
     "patch /v1/jobs/{id}",
     "post /v1/jobs/{id}/cancel",
     "get /v1/jobs/{id}/logs",
+    "get /v1/jobs/{id}/replay",
     "post /v1/jobs/{id}/retry",
     "get /v1/jobs/{id}/steps",
     "get /v1/jobs/{id}/why",
     "get /v1/limits",
     "get /v1/plugins",
+    "get /v1/releases",
+    "post /v1/releases",
+    "post /v1/releases/{release}/rollback",
     "get /v1/schedules",
     "delete /v1/schedules/{name}",
     "put /v1/schedules/{name}",
@@ -51,6 +58,7 @@ const OPERATIONS: &[&str] = &[
     "delete /v1/types/{type}",
     "get /v1/types/{type}",
     "put /v1/types/{type}",
+    "get /v1/types/{type}/code",
     "post /v1/types/{type}/pause",
     "post /v1/types/{type}/restore",
     "post /v1/types/{type}/resume",
@@ -113,6 +121,7 @@ fn every_route_is_described_and_responds_as_described() {
     };
     for path in [
         "/v1/daemons",
+        "/v1/daemons/reload",
         "/v1/dead",
         "/v1/deployments",
         "/v1/history",
@@ -120,6 +129,7 @@ fn every_route_is_described_and_responds_as_described() {
         "/v1/jobs/count",
         "/v1/limits",
         "/v1/plugins",
+        "/v1/releases",
         "/v1/schedules",
         "/v1/session",
         "/v1/status",
@@ -136,6 +146,8 @@ fn every_route_is_described_and_responds_as_described() {
     for id in [&dead, &waiting] {
         check("get", "/v1/jobs/{id}", &format!("/v1/jobs/{id}"), "");
         check("get", "/v1/jobs/{id}/logs", &format!("/v1/jobs/{id}/logs"), "");
+        check("get", "/v1/jobs/{id}/replay", &format!("/v1/jobs/{id}/replay"), "");
+        check("post", "/v1/jobs/wait", "/v1/jobs/wait", &json!({ "ids": [id, &dead] }).to_string());
         check("get", "/v1/jobs/{id}/why", &format!("/v1/jobs/{id}/why"), "");
     }
     check("patch", "/v1/jobs/{id}", &format!("/v1/jobs/{waiting}"), r#"{"priority": 3}"#);

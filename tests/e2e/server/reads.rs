@@ -57,7 +57,7 @@ fn one_job_has_the_same_shape_as_on_the_command_line() {
     let logs = served.get(&format!("/v1/jobs/{id}/logs"));
     let lines = logs["lines"].as_array().unwrap();
     assert!(lines.iter().any(|line| line["message"] == "a line on stdout"), "{logs}");
-    assert_eq!(logs["next"], lines.len());
+    assert_eq!(served.get(&format!("/v1/jobs/{id}/logs?after={}", logs["next"].as_str().unwrap()))["lines"], json!([]));
     assert_eq!(served.get(&format!("/v1/jobs/{id}/logs?after={}", lines.len()))["lines"], json!([]));
 
     let later = served.project.enqueue("echo", "1", &["--in", "1h"]);

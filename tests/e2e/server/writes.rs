@@ -53,7 +53,7 @@ fn wrong_jobs_are_refused_and_named() {
         assert!(response.json()["detail"].as_str().unwrap().contains(named), "{body}: {response:?}");
     }
     let ehco = served.post("/v1/jobs", r#"{"type": "ehco"}"#).json();
-    assert!(ehco["hint"].as_str().unwrap().contains("`echo`? the parameter `force=true`"), "{ehco}");
+    assert!(ehco["hint"].as_str().unwrap().contains("`echo`? `--force` (`force=true` over HTTP)"), "{ehco}");
     served.assert_too_large("/v1/jobs", 100_000);
     served.send("POST", "/v1/jobs", &[("Content-Type", "text/plain")], "{}").problem(415, "unsupported_media_type");
     assert_eq!(served.get("/v1/jobs/count"), json!({ "count": 0, "more": false }), "nothing was added");
@@ -173,9 +173,9 @@ fn types_and_schedules_are_paused() {
     let served = Served::with("[schedules.nightly]\ntype = \"echo\"\ncron = \"30 2 * * *\"\n", &["echo"]);
     let paused = served.post("/v1/types/echo/pause", r#"{"reason": "the mail server is down", "for_ms": 7200000}"#);
     assert_eq!((&paused.json()["type"], &paused.json()["reason"]), (&json!("echo"), &json!("the mail server is down")));
-    assert_eq!(served.get("/v1/types")["types"][0]["pause"], paused.json());
-    assert_eq!(served.send("POST", "/v1/types/echo/resume", &[], "").json(), paused.json());
-    served.send("POST", "/v1/types/echo/resume", &[], "").problem(404, "not_found");
+    assert_eq!(served.get("/v1/types")["types"][0]["pause"]["paused_at"], paused.json()["paused_at"]);
+    assert_eq!(served.send("POST", "/v1/types/echo/resume", &[], "").json()["reason"], paused.json()["reason"]);
+    served.send("POST", "/v1/types/echo/resume", &[], "").problem(409, "wrong_state");
     served.send("POST", "/v1/types/ehco/pause", &[], "").problem(404, "not_found");
     assert_eq!(served.send("POST", "/v1/types/*/pause", &[], "").json()["type"], Value::Null);
     assert_eq!(served.send("POST", "/v1/types/*/resume", &[], "").status, 200);

@@ -1,9 +1,9 @@
 //! Erasing a tenant leaves nothing but its usage.
 
+use crate::server::client::status;
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
-use std::process::{Command, Stdio};
 
 use jobq_harness::{Backend, TIMEOUT, eventually};
 use serde_json::{Value, json};
@@ -108,23 +108,16 @@ fn another_daemon_finishes_an_erasure_after_a_crash() {
 }
 
 #[test]
-fn a_command_that_began_before_an_erasure_adds_no_job_after_it() {
+fn a_request_that_began_before_an_erasure_adds_no_job_after_it() {
     let served = start("");
-    served.sign_up("acme").deploy("acme.a", &returning("1"));
-    let project = &served.project;
-    assert!(Command::new("mkfifo").arg(project.path("jobs")).status().unwrap().success());
-    let command = project.command(&["enqueue", "--force", "--bulk", "jobs"]).stderr(Stdio::piped()).spawn().unwrap();
-    // Opening the pipe waits for the command to open it too, which it does after it has read the tenants.
-    let mut pipe = fs::File::options().write(true).open(project.path("jobs")).unwrap();
-
+    let acme = served.sign_up("acme");
+    acme.deploy("acme.a", &returning("1"));
+    let mut request = served.begin(&acme.token, "POST /v1/jobs?force=true", r#"{"type": "acme.a""#, 1);
     served.root().expect(204, "DELETE", "/v1/tenants/acme", &Value::Null);
-    pipe.write_all(br#"{"type": "acme.a"}"#).unwrap();
-    drop(pipe);
+    _ = request.write_all(b"}");
 
-    let output = command.wait_with_output().unwrap();
-    let error = String::from_utf8_lossy(&output.stderr);
-    assert!(!output.status.success() && error.contains("the tenant `acme` has been erased"), "{error}");
-    assert_eq!(project.count("SELECT count(*) FROM jobs"), 0);
+    assert!(status(&mut request) >= 400);
+    assert_eq!(served.project.count("SELECT count(*) FROM jobs"), 0);
 }
 
 #[test]

@@ -123,16 +123,16 @@ fn suspension_stops_everything_and_loses_nothing() {
         }
     }
     acme.send("POST", "/v1/jobs/retry", &json!({ "all": true })).problem(409, "suspended");
-    acme.expect(204, "DELETE", &format!("/v1/jobs/{cancelled}"), &Value::Null);
     for command in [
         &["enqueue", "acme.a"][..],
         &["schedule", "run", "acme.tick"],
         &["signal", &waiting, "go"],
         &["edit", &waiting, "--priority", "0"],
-        &["retry", "--type", "acme.a"],
+        &["retry", "--type", "acme.a", "--status", "cancelled"],
     ] {
         served.project.assert_exit(command, 4, "`acme` is suspended");
     }
+    acme.expect(204, "DELETE", &format!("/v1/jobs/{cancelled}"), &Value::Null);
 
     // The other tenant's schedule shows that time passes.
     let await_ticks = |ticks: i64| {

@@ -3,4 +3,5 @@
 mod erasure;
 mod limits;
 mod management;
+mod releases;
 mod support;

@@ -3,7 +3,7 @@
 use super::sources;
 
 /// The files below `host/` that may read the wall clock of the host, because they don't compare it with a stored time.
-const ALLOWED: [&str; 16] = [
+const ALLOWED: [&str; 17] = [
     // These stand in for the database's clock, or compare the two clocks.
     "queue/src/model/value/timestamp.rs",
     "queue/src/postgres/db/session.rs",
@@ -14,6 +14,8 @@ const ALLOWED: [&str; 16] = [
     "cli/src/commands/check/",
     "cli/src/commands/plugin/",
     "sandbox/src/",
+    // This adds the offset that the daemon reports.
+    "cli/src/client/mod.rs",
     // These put the time on log lines and reports.
     "cli/src/print/log.rs",
     "worker/src/attempt/log.rs",

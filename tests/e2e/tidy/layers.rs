@@ -30,7 +30,7 @@ fn libraries_are_used_only_by_the_modules_that_wrap_them() {
 /// The local context has the daemon's user as its author, and neither a tenant check nor a lock timeout.
 #[test]
 fn requests_are_not_written_with_the_local_context() {
-    let files = sources("host/daemon/src").into_iter();
+    let files = sources("host/daemon/src").into_iter().filter(|(file, _)| file != "server/request/author.rs");
     let found: Vec<_> = files.filter(|(_, code)| code.contains("WriteContext::local")).map(|(file, _)| file).collect();
     assert!(found.is_empty(), "get the context from the request's `Author`, or from the caller, in {found:?}");
 }

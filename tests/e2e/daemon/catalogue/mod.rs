@@ -194,7 +194,7 @@ impl<'p> Observer<'p> {
     fn of(project: &'p TestProject) -> Self {
         let text = fs::read_to_string(project.path("jobq.toml")).unwrap();
         let settings = jobq_config::check(&text, "jobq.toml", &project.path(""), &Environment::default()).unwrap();
-        let settings = settings.with_secrets(|_| None).unwrap();
+        let settings = settings.with_secrets().unwrap();
         let store = jobq_queue::open(settings.store_options(None), OpenMode::ReadOnly).unwrap();
         let files = PluginTypes::read(&settings.plugins);
         Self { project, settings, store, files, runtime: Runtime::new().unwrap() }

@@ -158,9 +158,16 @@ fn grants() -> Vec<Row> {
             })
         },
         row("env", "{ A = '1' }", ONE_TYPE, |it| it.options.grants.env.contains_key("A")),
-        row("dirs", "[{ host = 'data', guest = '/data', write = true }]", &[Table], |it| {
-            it.options.grants.dirs.iter().any(|dir| dir.guest == "/data" && dir.write)
-        }),
+        // A deployment must select the directories that it needs.
+        Row {
+            is_files_only: true,
+            ..row(
+                "dirs",
+                "[{ host = 'data', guest = '/data', write = true }]",
+                &[Table, FileUnderPattern, DeploymentUnderPattern],
+                |it| it.options.grants.dirs.iter().any(|dir| dir.guest == "/data" && dir.write),
+            )
+        },
         row("secrets", "{ A = { file = 'secret' } }", &[Table], |it| !it.options.grants.secrets.is_empty()),
         row("grants", "['shared']", &[Table], |it| it.options.grants.env.contains_key("SHARED")),
     ]

@@ -10,9 +10,10 @@ const INTRODUCTION: &str = "A daemon serves this reference as an OpenAPI 3.1 doc
     [Expose the HTTP API](../guides/http.md) explains tokens and roles.";
 
 /// The sections of the page, each with the path segments after `/v1` that select its endpoints.
-const SECTIONS: [(&str, &[&str]); 6] = [
+const SECTIONS: [(&str, &[&str]); 7] = [
     ("Job endpoints", &["jobs", "signals", "dead"]),
     ("Queue endpoints", &["status", "events", "history", "usage", "limits", "types", "deployments", "plugins"]),
+    ("Release endpoints", &["releases"]),
     ("Schedule endpoints", &["schedules"]),
     ("Tenant endpoints", &["tenants"]),
     ("External worker endpoints", &["work", "workers"]),

@@ -81,8 +81,10 @@ fn normalise(key: &str, value: &mut Value) {
 fn stand_in(key: &str) -> Option<Value> {
     Some(match key {
         "id" => json!("0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10"),
-        "time" | "upcoming" => json!("2026-12-01T02:30:00.000Z"),
+        "time" | "upcoming" | "released_at" => json!("2026-12-01T02:30:00.000Z"),
         "digest" | "sha256" => json!("9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"),
+        "released_by" => json!("ci@192.0.2.7"),
+        "after" => json!("…"),
         "token" => json!("jobq_…"),
         "notes" | "ungranted" | "result" | "version" => json!("…"),
         "bytes" | "size_bytes" | "minimum_bytes" | "peak_memory_bytes" => json!(1_245_184),

@@ -97,6 +97,7 @@ fn reload() -> Vec<Example> {
         results.get(0).cloned()
     });
     daemon.stop();
+    reloaded["file"] = json!("/etc/jobq/jobq.toml");
     reloaded["worker"] = json!("web-1-4711-5f3a9c2e");
     let note = "One object for each daemon. `problems` is a list of [SettingsProblem](http.md#settingsproblem). \
                 `handlers` lists the files that have gone into service or aren't in service, each with its `type`, \
@@ -151,14 +152,15 @@ fn deployments() -> Vec<Example> {
         let output = served.remote(&project, &[args, &["-o", "ndjson"]].concat());
         serde_json::from_str::<Value>(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"))
     };
-    let deploy = "One object for each type and schedule. `action` is `add`, `change` or `keep`, or `set` for a schedule \
-        that the token may not read. A schedule's `version` is `null`.";
+    let deploy = "This is a [Released](http.md#released). `action` is `add`, `change`, `keep` or `remove`.";
+    let releases = "This is a [Release](http.md#release).";
     let list =
         "With a TYPE, and from `deployment restore`, it has the fields of [DeployedVersion](http.md#deployedversion).";
     let deployed = run(&["deploy"]);
     run(&["schedule", "set", "acme.nightly", "acme.report", "--cron", "0 3 * * *"]);
     vec![
-        example(&["deploy"], deployed, deploy),
+        example(&["deploy", "rollback"], deployed, deploy),
+        example(&["releases"], run(&["releases"]), releases),
         example(&["deployment list", "deployment restore"], run(&["deployment", "list"]), list),
         example(&["deployment delete"], run(&["deployment", "delete", "acme.report"]), ""),
         example(&["schedule delete"], run(&["schedule", "delete", "acme.nightly"]), ""),
