@@ -12,6 +12,7 @@ import { Dead } from './screens/dead';
 import { Job } from './screens/job';
 import { Jobs } from './screens/jobs';
 import { Overview } from './screens/overview';
+import { Releases } from './screens/releases';
 import { Schedules } from './screens/schedules';
 import { SignIn } from './screens/sign_in';
 import { Types } from './screens/types';
@@ -31,6 +32,7 @@ const SCREENS = new Map<string, [string, ComponentType]>([
   ['/dead', ['Dead jobs', Dead]],
   ['/types', ['Types', Types]],
   ['/schedules', ['Schedules', Schedules]],
+  ['/releases', ['Releases', Releases]],
   ['/daemons', ['Workers', Workers]],
 ]);
 

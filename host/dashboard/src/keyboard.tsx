@@ -11,6 +11,7 @@ const PLACES: Record<string, [string, string]> = {
   d: ['#/dead', 'Dead jobs'],
   t: ['#/types', 'Types'],
   s: ['#/schedules', 'Schedules'],
+  r: ['#/releases', 'Releases'],
   w: ['#/daemons', 'Workers'],
 };
 

@@ -5,7 +5,7 @@ import type { Session } from './api/schema';
 import { synchronize } from './clock';
 import { follow, sharedResource } from './resource';
 
-export type Role = 'read' | 'enqueue' | 'operate' | 'signal';
+export type Role = 'read' | 'enqueue' | 'operate' | 'signal' | 'deploy';
 
 export const session = sharedResource<Session>();
 

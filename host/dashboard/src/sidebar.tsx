@@ -28,6 +28,7 @@ export function Sidebar() {
         </Item>
         <Item path="/types">Types</Item>
         <Item path="/schedules">Schedules</Item>
+        <Item path="/releases">Releases</Item>
         <Item path="/daemons">Workers</Item>
       </nav>
       <div class="foot">
@@ -78,7 +79,7 @@ function Account() {
     <p class="account">
       <span class="cut wide">
         {name}
-        {!can('operate') && !can('enqueue') && !can('signal') && ' (read-only)'}
+        {!can('operate') && !can('enqueue') && !can('signal') && !can('deploy') && ' (read-only)'}
       </span>
       <button type="button" class="link" onClick={() => switchToken(null)}>
         Sign out

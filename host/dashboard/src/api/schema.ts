@@ -174,7 +174,12 @@ export interface components {
             who: string;
         };
         /** @description The result of a bulk change or of its dry run. */
-        Changed: components["schemas"]["DryRun"] | components["schemas"]["ChangedJobs"];
+        Changed: components["schemas"]["ChangedEach"] | components["schemas"]["DryRun"] | components["schemas"]["ChangedJobs"];
+        /** @description What has happened to each of the jobs that were given by id or, after a dry run, what would. */
+        ChangedEach: {
+            /** @description One entry per id, in the order of the request. */
+            jobs: components["schemas"]["JobResult"][];
+        };
         /** @description The result of changing one job. */
         ChangedJob: {
             /** @description Why it wasn't changed. */
@@ -188,6 +193,29 @@ export interface components {
         };
         /** @description The result of a bulk change. */
         ChangedJobs: components["schemas"]["RetriedJobs"] | components["schemas"]["CancelledJobs"] | components["schemas"]["DeletedJobs"];
+        /** @description A schedule in a stored release. */
+        ChangedSchedule: {
+            /** @description Whether it was added, changed or removed. */
+            action: components["schemas"]["ReleaseAction"];
+            /** @description The schedule's name. */
+            name: string;
+        };
+        /** @description A type in a stored release. */
+        ChangedType: {
+            /** @description Whether it was added, changed or removed. */
+            action: components["schemas"]["ReleaseAction"];
+            /** @description What differed from the previous version: `code`, `settings.KEY` and `secrets.NAME`. */
+            changes: string[];
+            /** @description The digest of that version, which its attempts have. */
+            digest: string | null;
+            /** @description The job type. */
+            name: string;
+            /**
+             * Format: uint64
+             * @description The number of the version that the release stored; `null` if it removed the type.
+             */
+            version: number | null;
+        };
         /** @description A worker's request for jobs. */
         Claim: {
             /**
@@ -341,14 +369,16 @@ export interface components {
              * @description The number of jobs kept because something still refers to them.
              */
             kept: number;
+            /** @description The reasons why they were kept. Only present if any were. */
+            obstacles?: string[];
         };
         /** @enum {string} */
         Dependency: "waiting" | "broken" | "waived" | "met";
         /** @description The result of a deployment. */
         DeployResult: {
             /**
-             * @description What differs from the previous version: `code`, `settings.KEY` and `secrets.NAME`. If it is empty, no new version
-             *     was needed.
+             * @description What differs from the previous version: `code`, `settings.KEY` and `secrets.NAME`. If it is empty, no new
+             *     version was needed.
              */
             changes: string[];
             /**
@@ -356,8 +386,8 @@ export interface components {
              * @description The size of the code.
              */
             code_bytes: number;
-            /** @description The SHA-256 of the code. */
-            code_sha256: string;
+            /** @description The SHA-256 of the code; `null` for an external type. */
+            code_sha256: string | null;
             /** @description When it was deployed. */
             deployed_at: components["schemas"]["Instant"];
             /** @description The token and the address that deployed it. Empty after a dry run. */
@@ -367,8 +397,8 @@ export interface components {
              *     version's attempts.
              */
             digest: string;
-            /** @description The language of the code. */
-            language: components["schemas"]["CodeLanguage"];
+            /** @description The language of the code; `null` for an external type. */
+            language: components["schemas"]["CodeLanguage"] | null;
             /** @description The names of the secrets. Their values can't be read. */
             secrets: string[];
             /** @description The settings as they were deployed; `null` if what is stored isn't a JSON object. */
@@ -390,8 +420,8 @@ export interface components {
              * @description The size of the code.
              */
             code_bytes: number;
-            /** @description The SHA-256 of the code. */
-            code_sha256: string;
+            /** @description The SHA-256 of the code; `null` for an external type. */
+            code_sha256: string | null;
             /** @description When it was deployed. */
             deployed_at: components["schemas"]["Instant"];
             /** @description The token and the address that deployed it. Empty after a dry run. */
@@ -401,8 +431,8 @@ export interface components {
              *     version's attempts.
              */
             digest: string;
-            /** @description The language of the code. */
-            language: components["schemas"]["CodeLanguage"];
+            /** @description The language of the code; `null` for an external type. */
+            language: components["schemas"]["CodeLanguage"] | null;
             /** @description The names of the secrets. Their values can't be read. */
             secrets: string[];
             /** @description The settings as they were deployed; `null` if what is stored isn't a JSON object. */
@@ -446,8 +476,8 @@ export interface components {
              * @description The size of the code.
              */
             code_bytes: number;
-            /** @description The SHA-256 of the code. */
-            code_sha256: string;
+            /** @description The SHA-256 of the code; `null` for an external type. */
+            code_sha256: string | null;
             /** @description When it was deployed. */
             deployed_at: components["schemas"]["Instant"];
             /** @description The token and the address that deployed it. Empty after a dry run. */
@@ -457,8 +487,8 @@ export interface components {
              *     version's attempts.
              */
             digest: string;
-            /** @description The language of the code. */
-            language: components["schemas"]["CodeLanguage"];
+            /** @description The language of the code; `null` for an external type. */
+            language: components["schemas"]["CodeLanguage"] | null;
             /** @description The names of the secrets. Their values can't be read. */
             secrets: string[];
             /** @description The settings as they were deployed; `null` if what is stored isn't a JSON object. */
@@ -493,11 +523,18 @@ export interface components {
             dry_run: boolean;
             /** @description The ids of the first ten matching jobs. */
             first: string[];
+            /** @description Says that the filter's `type` is unknown. Only present if no job matches. */
+            hint?: string | null;
             /**
              * Format: uint
              * @description The number of matching jobs.
              */
             matched: number;
+            /**
+             * @description All of the jobs, in sets of 5,000. Pass one after the other as `only`, to keep each request short. Only present
+             *     with `split`, and if any job matches.
+             */
+            parts?: components["schemas"]["JobSet"][];
             /** @description Pass this as `only` to restrict the change to these jobs. `null` if more than 100,000 match. */
             selection: components["schemas"]["JobSet"] | null;
         };
@@ -535,11 +572,8 @@ export interface components {
              * @description The maximum number of attempts. The job gets at least one more, even if it has already reached this number.
              */
             max_attempts?: number | null;
-            /**
-             * @description Any JSON value. Finished steps keep their results.
-             * @default null
-             */
-            payload: unknown;
+            /** @description Any JSON value. Finished steps keep their results. */
+            payload?: unknown;
             /**
              * Format: int16
              * @description Jobs with a higher priority are claimed first.
@@ -566,6 +600,8 @@ export interface components {
             added: boolean;
             /** @description The id of the new job, or of the existing job that holds its unique key. */
             id: string;
+            /** @description What may surprise the caller about how the job will run. Only present with `notes=true`, and if there is any. */
+            notes?: string[];
             /** @description Whether the job that holds the key was updated with the new payload and due time. */
             replaced: boolean;
         };
@@ -671,6 +707,19 @@ export interface components {
             secrets: string[];
             /** @description The hosts and ports that it may open TCP connections to. */
             tcp: string[];
+        };
+        /** @description The state of a handler's file in one daemon. */
+        HandlerFile: {
+            /** @description The SHA-256 of the version in service, which is an older one unless the state is `serving`. */
+            digest: string | null;
+            /** @description The file name in the plugin directory. */
+            file: string;
+            /** @description Why the file isn't in service. */
+            reason: string | null;
+            /** @description `compiling`, `serving`, `held`, `refused`, `broken` or `missing`. */
+            state: string;
+            /** @description The job type. */
+            type: string;
         };
         /** @description Queue activity over a time range. */
         History: {
@@ -779,6 +828,11 @@ export interface components {
         JobDetails: {
             /**
              * Format: uint32
+             * @description The number of its last attempt, by its own `max_attempts` or else its type's.
+             */
+            attempt_limit: number;
+            /**
+             * Format: uint32
              * @description The number of attempts that have ended.
              */
             attempts: number;
@@ -814,6 +868,8 @@ export interface components {
              * @description The maximum number of attempts; `null` if the type's setting applies.
              */
             max_attempts: number | null;
+            /** @description The rest of what its handler is waiting for. */
+            other_waits: components["schemas"]["Wait"][];
             /** @description The first 100 jobs that it waits for. */
             parents: components["schemas"]["Relative"][];
             /** @description The payload as JSON text, exactly as it was enqueued. */
@@ -839,6 +895,11 @@ export interface components {
             status: components["schemas"]["JobStatus"];
             /** @description Its steps, in the order in which they first began. */
             steps: components["schemas"]["Step"][];
+            /**
+             * Format: uint32
+             * @description The number of crashes of a daemon or worker that it is suspected of; `null` unless it is a suspect.
+             */
+            suspected_crashes: number | null;
             /** @description The job's tags, as name-value pairs. */
             tags: {
                 [key: string]: string;
@@ -852,6 +913,11 @@ export interface components {
             traceparent: string | null;
             /** @description The job type. */
             type: string;
+            /**
+             * Format: uint64
+             * @description The timeout for each attempt of its type.
+             */
+            type_timeout_ms: number;
             /** @description The job's unique key; `null` if it has none. */
             unique_key: string | null;
             /** @description The job holds its unique key until this time, even if it completes earlier. */
@@ -920,7 +986,8 @@ export interface components {
              */
             since: string | null;
             /**
-             * @description Only jobs in one of these states. As a query parameter, separate them with commas.
+             * @description Only jobs in one of these states. As a query parameter, separate them with commas. On their own, `suspended` and
+             *     `stuck` select the pending or failed jobs that are waiting for that.
              * @default []
              */
             status: string[];
@@ -958,6 +1025,29 @@ export interface components {
             /** @description Its type. */
             type: string;
         };
+        /** @description Why one job of a request wasn't changed. */
+        JobRefusal: {
+            /** @description A human-readable description of the error. */
+            detail: string;
+            /** @description How to fix the error, if that is known. */
+            hint: string | null;
+            /**
+             * Format: uint16
+             * @description The HTTP status that a request for this job alone would have had.
+             */
+            status: number;
+        };
+        /** @description What has happened to one job. */
+        JobResult: {
+            /** @description The job's full id or, if there is no such job, the id in the request. */
+            id: string;
+            /** @description Says that a retry won't run one of its failed steps again; otherwise `null`. */
+            note: string | null;
+            /** @description Why it wasn't changed; `null` if it was. */
+            refusal: components["schemas"]["JobRefusal"] | null;
+            /** @description Its previous state; `null` if it wasn't changed. */
+            was: components["schemas"]["JobStatus"] | null;
+        };
         /** @description An opaque string that identifies a set of jobs. */
         JobSet: string;
         /** @enum {string} */
@@ -993,6 +1083,10 @@ export interface components {
              * @description The maximum number of attempts; `null` if the type's setting applies.
              */
             max_attempts: number | null;
+            /** @description What the job's own fields don't show. Only present with `include=outlook`. */
+            outlook?: components["schemas"]["Outlook"] | null;
+            /** @description The payload as JSON text. Only present with `include=contents`. */
+            payload?: string | null;
             /** @description The first 200 characters of the payload on one line, ending in `…` if there are more. */
             payload_preview: string;
             /**
@@ -1002,6 +1096,8 @@ export interface components {
             priority: number;
             /** @description The progress that the latest attempt reported. */
             progress: components["schemas"]["Progress"] | null;
+            /** @description The result. Only present with `include=contents`, and if the job has one. */
+            result?: string | null;
             /** @description When the job is or was due. */
             scheduled_at: components["schemas"]["Instant"];
             /** @description The deadline for starting the first attempt. */
@@ -1034,13 +1130,22 @@ export interface components {
         };
         /** @description A page of jobs. */
         Jobs: {
+            /** @description Says that the filter's `type` is unknown. Only present if no job matches. */
+            hint?: string | null;
             /** @description The matching jobs. A slow search can return fewer than `limit` even though there is a next page. */
             jobs: components["schemas"]["JobSummary"][];
             /** @description The `cursor` for the next page; `null` on the last page. */
             next: string | null;
             /**
              * Format: uint
-             * @description The number of jobs that this request scanned; 0 if the filter only uses status and type, or the token is limited.
+             * @description The number of characters that identify each of these jobs whose id is a UUID, from 13 to 36. Only present with
+             *     `include=prefix`, and if the token may abbreviate ids.
+             */
+            prefix_length?: number | null;
+            /**
+             * Format: uint
+             * @description The number of jobs that this request scanned; 0 if the filter only uses status and type, or the token is
+             *     limited.
              */
             searched: number;
             /** @description How far the search got before it timed out, as a value of the sort column; otherwise `null`. */
@@ -1129,18 +1234,50 @@ export interface components {
         };
         /** @description A page of a job's log. */
         Logs: {
-            /** @description Up to 10,000 lines, oldest first. */
+            /** @description The lines, oldest first. A page ends soon after 10,000 lines. */
             lines: components["schemas"]["LogLine"][];
+            /** @description Whether more lines are stored already. */
+            more: boolean;
+            /** @description The `after` value for the next request. */
+            next: string;
+        };
+        /** @description What happened in the last minute. The store counts in periods of 15 seconds, and the current one is left out. */
+        Minute: {
             /**
-             * Format: uint
-             * @description The `after` value for the next request.
+             * Format: uint64
+             * @description The number of attempts that completed.
              */
-            next: number;
+            completed: number;
+            /**
+             * Format: uint64
+             * @description The number of jobs enqueued.
+             */
+            enqueued: number;
+            /**
+             * Format: uint64
+             * @description The number of attempts that failed.
+             */
+            failed: number;
+            /**
+             * Format: uint64
+             * @description The 95th percentile of the run times; `null` if no attempt completed or failed.
+             */
+            run_p95_ms: number | null;
+            /**
+             * Format: uint64
+             * @description The 95th percentile of the time that jobs waited before they started; `null` if none started.
+             */
+            wait_p95_ms: number | null;
         };
         /** @description A handler to deploy, with its settings and secrets. */
         NewDeployment: {
-            /** @description The language of the code. */
-            language: components["schemas"]["CodeLanguage"];
+            /**
+             * @description The SHA-256 of code that is in the release's `code`, or that one of the token's types has stored. Code is shared
+             *     only within one tenant, or among the types that aren't a tenant's.
+             */
+            code_sha256?: string | null;
+            /** @description The language of the code. Omit it for an external type, whose `settings` have `"handler": "external"`. */
+            language?: components["schemas"]["CodeLanguage"] | null;
             /**
              * @description The value of each secret, or `true` to keep its deployed value. Secrets that aren't listed are removed. If this
              *     field is omitted, all secrets are kept.
@@ -1150,13 +1287,13 @@ export interface components {
             } | null;
             /**
              * @description The keys of `[jobs.NAME]`, such as `{"timeout": "5s"}`. They replace all previous settings, and an omitted key
-             *     has its default, capped by the ceiling. An omitted grant is the ceiling's. A request that omits both this field
-             *     and the code keeps the deployed settings.
+             *     has its default, capped by the ceiling. An omitted grant is the ceiling's, except for `dirs`. A request that
+             *     omits both this field and the code keeps the deployed settings.
              */
             settings?: {
                 [key: string]: unknown;
             } | null;
-            /** @description The script. Give either this or `source_base64`, or neither to keep the deployed code. */
+            /** @description The script. Give this, `source_base64` or `code_sha256`, or none of them to keep the deployed code. */
             source?: string | null;
             /** @description The file in standard Base64, for code that isn't text. */
             source_base64?: string | null;
@@ -1190,11 +1327,8 @@ export interface components {
             max_attempts?: number | null;
             /** @description With `replace`, postpone the job by at most this long after it was first enqueued. */
             max_wait?: string | null;
-            /**
-             * @description The handler's input: any JSON value, stored byte for byte. Defaults to `{}`.
-             * @default null
-             */
-            payload: unknown;
+            /** @description The handler's input: any JSON value, stored byte for byte. Defaults to `{}`. */
+            payload?: unknown;
             /**
              * Format: int16
              * @description Jobs with a higher priority are claimed first. Defaults to the type's setting.
@@ -1224,6 +1358,29 @@ export interface components {
             type: string;
             /** @description Hold the key for this long, even if the job completes earlier. */
             unique_for?: string | null;
+        };
+        /** @description Types and schedules to store together. Those that it doesn't mention stay as they are. */
+        NewRelease: {
+            /**
+             * @description Files in standard Base64, which types refer to with `code_sha256`. Send the release without them first: if code
+             *     is needed, the error `missing_code` lists its digests.
+             * @default []
+             */
+            code: string[];
+            /**
+             * @description Up to 1,000 schedules, by name.
+             * @default {}
+             */
+            schedules: {
+                [key: string]: components["schemas"]["NewSchedule"];
+            };
+            /**
+             * @description Up to 1,000 types, by name.
+             * @default {}
+             */
+            types: {
+                [key: string]: components["schemas"]["NewDeployment"];
+            };
         };
         /** @description What a schedule enqueues, and when. */
         NewSchedule: {
@@ -1259,6 +1416,20 @@ export interface components {
              * @default null
              */
             value: unknown;
+        };
+        /** @description What lies ahead of a job, according to its type's settings, its waits and the running daemons. */
+        Outlook: {
+            /**
+             * Format: uint32
+             * @description The number of its last attempt, by its own `max_attempts` or else its type's.
+             */
+            attempt_limit: number;
+            /** @description Why no job of its type is being run; `null` if they are, or if it isn't pending. */
+            unserved: string | null;
+            /** @description What its handler is waiting for, in words; `null` unless it is suspended. */
+            waits_for: string | null;
+            /** @description When it runs again at the latest; `null` unless it is suspended by a wait that has a deadline. */
+            wakes_at: components["schemas"]["Instant"] | null;
         };
         /** @description Which branch of a change a job takes. */
         PatchedWork: {
@@ -1331,8 +1502,12 @@ export interface components {
         };
         /** @description The plugins of all daemons. */
         Plugins: {
+            /** @description Says that no daemon serves anything, so that `plugins` lists what one would serve; otherwise `null`. */
+            caveat: string | null;
             /** @description One entry per job type and daemon. */
             plugins: components["schemas"]["Plugin"][];
+            /** @description A message for each type whose daemons have been serving different versions for a minute. */
+            warnings: string[];
         };
         /** @description An error response in the format of RFC 9457. */
         Problem: {
@@ -1344,6 +1519,10 @@ export interface components {
             errors?: components["schemas"]["ItemProblem"][];
             /** @description How to fix the error, if that is known. */
             hint: string | null;
+            /** @description The SHA-256 of each file that a release has to include. */
+            missing_code?: string[];
+            /** @description The role that the request needs, if its token is missing or lacks that role. */
+            role?: string | null;
             /**
              * Format: uint16
              * @description The HTTP status code.
@@ -1391,6 +1570,124 @@ export interface components {
             /** @description The related job's current status. */
             status: components["schemas"]["JobStatus"];
         };
+        /** @description A stored release. */
+        Release: {
+            /**
+             * Format: uint64
+             * @description The number of the release. Each tenant's are counted separately.
+             */
+            release: number;
+            /** @description When it was stored. */
+            released_at: components["schemas"]["Instant"];
+            /** @description The token and the address that made it. */
+            released_by: string;
+            /** @description The schedules that it added, changed or removed. */
+            schedules: components["schemas"]["ChangedSchedule"][];
+            /** @description The types that it added, changed or removed. */
+            types: components["schemas"]["ChangedType"][];
+            /**
+             * Format: uint64
+             * @description The release that it rolls back; `null` unless it is a rollback.
+             */
+            undoes: number | null;
+            /**
+             * Format: uint64
+             * @description The release that has rolled it back; `null` if none has.
+             */
+            undone_by: number | null;
+        };
+        /** @description What a release does to a type, a schedule or one of their settings. */
+        ReleaseAction: "add" | "change" | "keep" | "remove";
+        /** @description One difference between two versions. Each item that a list of grants gains or loses is one. */
+        ReleaseDetail: {
+            /** @description Whether it is added, changed or removed. */
+            action: components["schemas"]["ReleaseAction"];
+            /** @description Its new value, likewise. */
+            after: string | null;
+            /** @description Its earlier value in words; `null` if it had none, or if it is a variable, a secret or a payload. */
+            before: string | null;
+            /** @description `code`, the key of a setting, `env.NAME` or `secrets.NAME`. */
+            key: string;
+        };
+        /** @description What a release has done or, after a dry run, would do. */
+        Released: {
+            /**
+             * Format: uint64
+             * @description The number of the release; `null` after a dry run, or if nothing had to change.
+             */
+            release: number | null;
+            /** @description Its schedules. */
+            schedules: components["schemas"]["ReleasedSchedule"][];
+            /** @description The tenant whose release it is; `null` if its types aren't a tenant's. */
+            tenant: string | null;
+            /** @description Its types. */
+            types: components["schemas"]["ReleasedType"][];
+            /**
+             * Format: uint64
+             * @description The release that it rolls back; `null` unless it is a rollback.
+             */
+            undoes: number | null;
+        };
+        /** @description What a release does to one schedule. */
+        ReleasedSchedule: {
+            /** @description Whether it is added, changed, kept or removed. */
+            action: components["schemas"]["ReleaseAction"];
+            /** @description What differs from the stored schedule. */
+            details: components["schemas"]["ReleaseDetail"][];
+            /** @description The schedule's name. */
+            name: string;
+        };
+        /** @description What a release does to one type. */
+        ReleasedType: {
+            /** @description Whether it is added, changed, kept or removed. */
+            action: components["schemas"]["ReleaseAction"];
+            /** @description What differs from the previous version. */
+            details: components["schemas"]["ReleaseDetail"][];
+            /** @description The digest of that version, which its attempts will have. */
+            digest: string | null;
+            /** @description The job type. */
+            name: string;
+            /**
+             * Format: uint64
+             * @description The number of its newest version afterwards; `null` if it is removed.
+             */
+            version: number | null;
+        };
+        /** @description The latest releases. */
+        Releases: {
+            /** @description Up to 20, newest first. A token that is limited to some types sees the releases that changed no others. */
+            releases: components["schemas"]["Release"][];
+        };
+        /** @description The state of the latest reload in one daemon. */
+        Reload: {
+            /** @description What that reload changed, such as `[worker]`. */
+            changes: string[];
+            /** @description The settings file that it read, with the links in its directory resolved. */
+            file: string | null;
+            /**
+             * Format: uint64
+             * @description The number of the latest requested reload that the daemon has finished, or 0.
+             */
+            finished: number;
+            /** @description The types that it serves with a file. */
+            handlers: components["schemas"]["HandlerFile"][];
+            /** @description Why its saved settings aren't in effect. Empty if they all are. */
+            problems: components["schemas"]["SettingsProblem"][];
+            /**
+             * Format: uint64
+             * @description In the response to a request for a reload, its number. The other fields then describe the state before it.
+             */
+            requested: number | null;
+            /** @description The daemon's name. */
+            worker: string;
+        };
+        /** @description The state of the latest reload in each daemon. */
+        Reloads: {
+            /** @description One entry per running daemon. */
+            daemons: components["schemas"]["Reload"][];
+            /** @description A message for each granted directory that is missing on the host that responds. */
+            warnings: string[];
+        };
         /** @description A request to renew leases. */
         Renewal: {
             /** @description The leases to renew, at most 1,000. */
@@ -1403,6 +1700,53 @@ export interface components {
             /** @description The leases that were extended by `lease_ms`. */
             held: components["schemas"]["WorkLease"][];
         };
+        /** @description A job's steps as a manual retry would leave them. */
+        Replay: {
+            /** @description The steps, in the order in which they first began. */
+            steps: components["schemas"]["ReplayedStep"][];
+        };
+        /** @description The final error of a step. */
+        ReplayedFailure: {
+            /** @description The error's code as JSON text. */
+            code: string | null;
+            /** @description The error's message. */
+            message: string;
+            /** @description The class or kind of the error, which may be empty. */
+            name: string;
+            /**
+             * Format: uint16
+             * @description The status of the HTTP response that caused it.
+             */
+            status: number | null;
+        };
+        /** @description A step with its outcome. */
+        ReplayedStep: {
+            /**
+             * Format: uint32
+             * @description The number of its tries.
+             */
+            attempts: number;
+            /** @description Its error; `null` unless it has failed, and a retry wouldn't run it again. */
+            failure: components["schemas"]["ReplayedFailure"] | null;
+            /**
+             * Format: uint32
+             * @description The number of those tries that failed.
+             */
+            failures: number;
+            /** @description Whether it is a sleep, or a wait for a signal or for jobs. */
+            is_wait: boolean;
+            /** @description The name of the step. */
+            name: string;
+            /** @description The step that contains it. */
+            parent: string | null;
+            /**
+             * Format: uint32
+             * @description The place of its outcome in the order in which the handler received outcomes.
+             */
+            turn: number | null;
+            /** @description Its value in standard Base64; `null` unless it has finished. */
+            value_base64: string | null;
+        };
         /** @description Which version to restore. */
         Restore: {
             /**
@@ -1410,6 +1754,19 @@ export interface components {
              * @description The number of a stored version.
              */
             version: number;
+        };
+        /** @description A pause that has just ended. */
+        Resumed: {
+            /** @description Whether a pause of all types is still in effect. */
+            all_paused: boolean;
+            /** @description When the pause began. */
+            paused_at: components["schemas"]["Instant"];
+            /** @description The reason for the pause; `null` if none was given. */
+            reason: string | null;
+            /** @description When the pause ends automatically; `null` if it has to be ended manually. */
+            resume_at: components["schemas"]["Instant"] | null;
+            /** @description The paused job type; `null` if all types are paused. */
+            type: string | null;
         };
         /** @description The counts for a bulk retry. */
         RetriedJobs: {
@@ -1534,6 +1891,8 @@ export interface components {
         };
         /** @description The schedules, sorted by name. */
         Schedules: {
+            /** @description The names of the schedules in the settings that no daemon has added to the queue yet. */
+            not_stored: string[];
             /** @description One entry per schedule. */
             schedules: components["schemas"]["ScheduleRow"][];
         };
@@ -1554,13 +1913,39 @@ export interface components {
              * @default false
              */
             dry_run: boolean;
-            /** @description The conditions that the jobs must match. */
-            filter?: components["schemas"]["JobFilter"];
+            /**
+             * @description The conditions that the jobs must match.
+             * @default {
+             *       "by": null,
+             *       "dead_group": null,
+             *       "digest": null,
+             *       "enqueued_by": null,
+             *       "error": null,
+             *       "group": null,
+             *       "id": null,
+             *       "key": null,
+             *       "search": null,
+             *       "since": null,
+             *       "status": [],
+             *       "tag": {},
+             *       "type": null,
+             *       "until": null,
+             *       "waiting": null
+             *     }
+             */
+            filter: components["schemas"]["JobFilter"];
             /**
              * @description Delete the results of all steps. Only valid for a retry.
              * @default false
              */
             fresh: boolean;
+            /**
+             * @description Delete the results of this step and of every step that began after it. Only valid for a retry.
+             * @default null
+             */
+            from_step: string | null;
+            /** @description The ids of up to 500 jobs, instead of a filter. The response then has a result for each. */
+            ids?: string[] | null;
             /**
              * Format: uint
              * @description The maximum number of jobs to change, starting with those that ended first or are due first.
@@ -1569,6 +1954,11 @@ export interface components {
             limit: number | null;
             /** @description The `selection` returned by a dry run. Only those jobs are changed, and only if they still match. */
             only?: components["schemas"]["JobSet"];
+            /**
+             * @description Make a dry run return `parts`.
+             * @default false
+             */
+            split: boolean;
         };
         /** @description A signal that the job has received. */
         SentSignal: {
@@ -1642,6 +2032,12 @@ export interface components {
              * @description The number of jobs that are waiting for a retry.
              */
             failed: number;
+            /** @description What happened in the last minute. */
+            last_minute: components["schemas"]["Minute"];
+            /** @description The same for each type that was active in it. */
+            last_minute_by_type: {
+                [key: string]: components["schemas"]["Minute"];
+            };
             /** @description When the oldest due job of any type became due; `null` if no job is due. */
             oldest_due: components["schemas"]["Instant"] | null;
             /** @description The pauses that are in effect. */
@@ -1662,6 +2058,11 @@ export interface components {
             types: components["schemas"]["TypeCounts"][];
             /** @description The version of jobq. */
             version: string;
+            /**
+             * @description What needs an operator's attention: settings that aren't in effect, daemons that serve different versions, or a
+             *     nearly full disk.
+             */
+            warnings: string[];
         };
         /** @description The number of jobs with one status. */
         StatusCount: {
@@ -1897,6 +2298,85 @@ export interface components {
             /** @description One entry per job type. */
             types: components["schemas"]["TypeRow"][];
         };
+        /** @description A job that hasn't finished, and what holds it up. */
+        Unfinished: {
+            /** @description Whether the reason in `unserved` is that its handler is loading, or isn't in service. */
+            is_due_to_handler: boolean;
+            /** @description The job. */
+            job: {
+                /**
+                 * Format: uint32
+                 * @description The number of attempts that have ended.
+                 */
+                attempts: number;
+                /** @description When the job finished. */
+                completed_at: components["schemas"]["Instant"] | null;
+                /** @description When the job was enqueued. */
+                created_at: components["schemas"]["Instant"];
+                /** @description The id of the job whose handler enqueued it. That job may have been deleted since. */
+                enqueued_by: string | null;
+                /** @description The error of the latest failed attempt. Lists show only its first line. */
+                error: string | null;
+                /** @description The job's group; `null` if it has none. */
+                group_key: string | null;
+                /** @description The job's id. */
+                id: string;
+                /**
+                 * Format: int64
+                 * @description The fencing token of the latest attempt.
+                 */
+                lease: number;
+                /** @description When the current lease expires, unless it is renewed. */
+                lease_until: components["schemas"]["Instant"] | null;
+                /**
+                 * Format: uint32
+                 * @description The maximum number of attempts; `null` if the type's setting applies.
+                 */
+                max_attempts: number | null;
+                /**
+                 * Format: int16
+                 * @description Jobs with a higher priority are claimed first.
+                 */
+                priority: number;
+                /** @description The progress that the latest attempt reported. */
+                progress: components["schemas"]["Progress"] | null;
+                /** @description When the job is or was due. */
+                scheduled_at: components["schemas"]["Instant"];
+                /** @description The deadline for starting the first attempt. */
+                start_by: components["schemas"]["Instant"] | null;
+                /** @description When the latest attempt started. */
+                started_at: components["schemas"]["Instant"] | null;
+                /** @description The job's current state. */
+                status: components["schemas"]["JobStatus"];
+                /** @description The job's tags, as name-value pairs. */
+                tags: {
+                    [key: string]: string;
+                };
+                /**
+                 * Format: uint64
+                 * @description The timeout for each attempt; `null` if the type's setting applies.
+                 */
+                timeout_ms: number | null;
+                /** @description The trace that the job continues, in W3C Trace Context format. */
+                traceparent: string | null;
+                /** @description The job type. */
+                type: string;
+                /** @description The job's unique key; `null` if it has none. */
+                unique_key: string | null;
+                /** @description The job holds its unique key until this time, even if it completes earlier. */
+                unique_until: components["schemas"]["Instant"] | null;
+                /** @description What the job is waiting for; `null` unless it is pending or failed. */
+                waiting: components["schemas"]["WaitingFor"] | null;
+                /** @description The daemon or external worker that ran the latest attempt. */
+                worker: string | null;
+            };
+            /** @description Why no running daemon can load its handler; `null` if one can, or if none is running. */
+            load_error: string | null;
+            /** @description Why no daemon will start a pending job now. */
+            unserved: string | null;
+            /** @description What a pending job's handler is waiting for, in words. */
+            waits_for: string | null;
+        };
         /** @description The usage of a range of days. */
         UsagePage: {
             /** @description If the response ends early, the `since` for the next request; otherwise `null`. */
@@ -1936,6 +2416,31 @@ export interface components {
         };
         /** @enum {string} */
         WaitingFor: "due" | "scheduled" | "blocked" | "suspended" | "stuck";
+        /** @description The jobs to wait for. */
+        Watch: {
+            /** @description The ids of up to 200 jobs. */
+            ids: string[];
+            /** @description Wait up to this long for one of them to finish, at most `60s`. By default, the request doesn't wait. */
+            wait?: string | null;
+        };
+        /** @description The state of the jobs at the end of a wait. */
+        Watched: {
+            /** @description One entry per id, in the order of the request. */
+            jobs: components["schemas"]["WatchedJob"][];
+            /** @description The first of them that hasn't finished; `null` if there is none. */
+            unfinished: components["schemas"]["Unfinished"] | null;
+        };
+        /** @description The state of one job. */
+        WatchedJob: {
+            /** @description Whether it has finished. */
+            finished: boolean;
+            /** @description The job's full id or, if there is no such job, the id in the request. */
+            id: string;
+            /** @description The job, if it has finished. Large jobs may not all fit into one response: ask again for the others. */
+            job: components["schemas"]["Job"] | null;
+            /** @description Its status, `suspended` or `stuck`; `null` if there is no such job. */
+            state: string | null;
+        };
         /** @description An explanation of why a job isn't running. */
         Why: {
             /** @description The job's id. */
@@ -2247,8 +2752,11 @@ export type CancelOptions = components['schemas']['CancelOptions'];
 export type CancelledJobs = components['schemas']['CancelledJobs'];
 export type Change = components['schemas']['Change'];
 export type Changed = components['schemas']['Changed'];
+export type ChangedEach = components['schemas']['ChangedEach'];
 export type ChangedJob = components['schemas']['ChangedJob'];
 export type ChangedJobs = components['schemas']['ChangedJobs'];
+export type ChangedSchedule = components['schemas']['ChangedSchedule'];
+export type ChangedType = components['schemas']['ChangedType'];
 export type Claim = components['schemas']['Claim'];
 export type CodeLanguage = components['schemas']['CodeLanguage'];
 export type Completion = components['schemas']['Completion'];
@@ -2280,6 +2788,7 @@ export type FinishedJob = components['schemas']['FinishedJob'];
 export type FinishedWorkStep = components['schemas']['FinishedWorkStep'];
 export type FirstWorkWait = components['schemas']['FirstWorkWait'];
 export type Grants = components['schemas']['Grants'];
+export type HandlerFile = components['schemas']['HandlerFile'];
 export type History = components['schemas']['History'];
 export type Instant = components['schemas']['Instant'];
 export type ItemProblem = components['schemas']['ItemProblem'];
@@ -2287,6 +2796,8 @@ export type Job = components['schemas']['Job'];
 export type JobDetails = components['schemas']['JobDetails'];
 export type JobFilter = components['schemas']['JobFilter'];
 export type JobLink = components['schemas']['JobLink'];
+export type JobRefusal = components['schemas']['JobRefusal'];
+export type JobResult = components['schemas']['JobResult'];
 export type JobSet = components['schemas']['JobSet'];
 export type JobStatus = components['schemas']['JobStatus'];
 export type JobSummary = components['schemas']['JobSummary'];
@@ -2299,10 +2810,13 @@ export type Limits = components['schemas']['Limits'];
 export type LineSource = components['schemas']['LineSource'];
 export type LogLine = components['schemas']['LogLine'];
 export type Logs = components['schemas']['Logs'];
+export type Minute = components['schemas']['Minute'];
 export type NewDeployment = components['schemas']['NewDeployment'];
 export type NewJob = components['schemas']['NewJob'];
+export type NewRelease = components['schemas']['NewRelease'];
 export type NewSchedule = components['schemas']['NewSchedule'];
 export type NewSignal = components['schemas']['NewSignal'];
+export type Outlook = components['schemas']['Outlook'];
 export type PatchedWork = components['schemas']['PatchedWork'];
 export type Pause = components['schemas']['Pause'];
 export type PauseOptions = components['schemas']['PauseOptions'];
@@ -2312,9 +2826,22 @@ export type Problem = components['schemas']['Problem'];
 export type Progress = components['schemas']['Progress'];
 export type Rates = components['schemas']['Rates'];
 export type Relative = components['schemas']['Relative'];
+export type Release = components['schemas']['Release'];
+export type ReleaseAction = components['schemas']['ReleaseAction'];
+export type ReleaseDetail = components['schemas']['ReleaseDetail'];
+export type Released = components['schemas']['Released'];
+export type ReleasedSchedule = components['schemas']['ReleasedSchedule'];
+export type ReleasedType = components['schemas']['ReleasedType'];
+export type Releases = components['schemas']['Releases'];
+export type Reload = components['schemas']['Reload'];
+export type Reloads = components['schemas']['Reloads'];
 export type Renewal = components['schemas']['Renewal'];
 export type Renewed = components['schemas']['Renewed'];
+export type Replay = components['schemas']['Replay'];
+export type ReplayedFailure = components['schemas']['ReplayedFailure'];
+export type ReplayedStep = components['schemas']['ReplayedStep'];
 export type Restore = components['schemas']['Restore'];
+export type Resumed = components['schemas']['Resumed'];
 export type RetriedJobs = components['schemas']['RetriedJobs'];
 export type RetryOptions = components['schemas']['RetryOptions'];
 export type Schedule = components['schemas']['Schedule'];
@@ -2337,10 +2864,14 @@ export type TypeCounts = components['schemas']['TypeCounts'];
 export type TypeLimitUse = components['schemas']['TypeLimitUse'];
 export type TypeRow = components['schemas']['TypeRow'];
 export type Types = components['schemas']['Types'];
+export type Unfinished = components['schemas']['Unfinished'];
 export type UsagePage = components['schemas']['UsagePage'];
 export type Version = components['schemas']['Version'];
 export type Wait = components['schemas']['Wait'];
 export type WaitingFor = components['schemas']['WaitingFor'];
+export type Watch = components['schemas']['Watch'];
+export type Watched = components['schemas']['Watched'];
+export type WatchedJob = components['schemas']['WatchedJob'];
 export type Why = components['schemas']['Why'];
 export type WorkAbort = components['schemas']['WorkAbort'];
 export type WorkFailure = components['schemas']['WorkFailure'];

@@ -31,7 +31,8 @@ function confirm(verb: Verb, { matched, apply }: Counted, which: ComponentChildr
 
 export async function confirmMatching(verb: Verb, filters: Filters): Promise<void> {
   const status = statesOf(verb, filters);
-  const filter = { ...toBody({ ...filters, status }), by: timeOf(filters) };
+  const by = filters.since || filters.until ? timeOf(filters) : undefined;
+  const filter = { ...toBody({ ...filters, status }), by };
   const counted = await countJobs(verb, `v1/jobs/${verb}`, { filter, limit: MAX_SELECTION });
   const narrowed = chips(filters).map((chip) => `${chip.label.toLowerCase()} ${chip.value}`).join(', ');
   const which = (

@@ -49,7 +49,7 @@ for (const [role, expected] of Object.entries({ read: [], enqueue: ENQUEUE, oper
     await expect(page.getByRole('button', { name: 'Sign out' })).toBeVisible();
 
     const found = new Set<string>();
-    for (const path of ['/', '/jobs', '/dead', '/types', '/types?type=mail', '/schedules', '/daemons', `/jobs/${dead}`, `/jobs/${scheduled}`]) {
+    for (const path of ['/', '/jobs', '/dead', '/types', '/types?type=mail', '/schedules', '/releases', '/daemons', `/jobs/${dead}`, `/jobs/${scheduled}`]) {
       await page.goto(`${daemon.url}/#${path}`);
       await page.reload();
       await expect(page.locator('main h1')).toBeVisible();

@@ -22,7 +22,7 @@ async function screens(daemon: Daemon): Promise<string[]> {
   await daemon.post('/v1/work/step/wait-for-first', { lease, waits: [{ name: 'sent', ids: [child] }] });
   await daemon.post('/v1/work/complete', { lease, enqueue: [{ type: 'flaky' }] });
   const jobs = [dead, done, running, stepped].map((id) => `/jobs/${id}`);
-  return ['/', '/jobs?search=ana', '/dead', '/types', '/types?type=flaky', '/schedules', '/daemons', ...jobs];
+  return ['/', '/jobs?search=ana', '/dead', '/types', '/types?type=flaky', '/schedules', '/releases', '/daemons', ...jobs];
 }
 
 for (const colorScheme of ['light', 'dark'] as const) {

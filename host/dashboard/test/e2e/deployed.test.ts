@@ -1,7 +1,7 @@
 import type { Locator, Page } from '@playwright/test';
 
 import type { Daemon } from './daemon';
-import { expect, signIn, test, token } from './fixtures';
+import { confirm, expect, signIn, test, token } from './fixtures';
 
 const SETTINGS = `${token('admin', ['read', 'enqueue', 'operate', 'deploy'])}\n[jobs."acme.*"]\ntimeout = "10m"\nhttp = ["https://*"]`;
 
@@ -16,7 +16,7 @@ async function deployMany(page: Page, daemon: Daemon): Promise<void> {
   daemon.token = 'admin';
   await daemon.put('/v1/types/acme.sync', { language: 'js', source: SOURCE });
   daemon.sql(`${NAMES} INSERT INTO jobs__deployments
-    SELECT name, number, digest, deployed_at, deployed_by, extension, code_digest, settings, secret_names, sealed_secrets, code
+    SELECT name, number, digest, deployed_at, deployed_by, extension, code_digest, settings, secret_names, sealed_secrets, owner, code_bytes
     FROM names, jobs__deployments`);
   await page.goto(daemon.url);
   await signIn(page, 'admin');
@@ -106,4 +106,30 @@ test('many schedules are shown a page at a time, and filtered by type', async ({
   await expect(rows).toHaveCount(200);
   await filter(page, 'acme.idle.299');
   await expect(rows).toHaveText([/acme.idle.299/]);
+});
+
+test('a release is shown with its changes, and rolled back', async ({ page, start }) => {
+  // The first deployment may have to compile the JavaScript engine.
+  test.setTimeout(300_000);
+  const daemon = await start({ settings: `${token('reader', ['read'])}\n${SETTINGS}` });
+  daemon.token = 'admin';
+  await daemon.put('/v1/types/acme.sync', { language: 'js', source: SOURCE, settings: { timeout: '1m' } });
+  await daemon.put('/v1/types/acme.sync', { language: 'js', source: SOURCE, settings: { timeout: '2m' } });
+  const rows = page.locator('tbody tr');
+  const rollBack = page.getByRole('button', { name: 'Roll back…' });
+
+  await page.goto(`${daemon.url}/#/releases`);
+  await signIn(page, 'reader');
+  await expect(rows).toContainText([/changed acme.sync .* settings.timeout/, /added acme.sync/]);
+  await expect(rollBack).toHaveCount(0);
+  await page.getByRole('button', { name: 'Sign out' }).click();
+  await signIn(page, 'admin');
+
+  await rollBack.last().click();
+  await expect(page.getByText('roll that back first')).toBeVisible();
+  await rollBack.first().click();
+  await expect(page.getByRole('dialog')).toContainText('timeout 2m → 1m');
+  await confirm(page, 'Roll back');
+  await expect(rows).toContainText(['3 undoes 2', '2 rolled back', 'added acme.sync']);
+  await expect(rollBack).toHaveCount(1);
 });
