@@ -174,7 +174,7 @@ fn a_wait_shows_how_far_the_job_is_and_leaves_only_the_result() {
     project.plugin("polite", "polite");
     let mut command = project.command(&["enqueue", "polite", r#"{"steps": 20, "ms": 100}"#, "--wait=100s"]);
     let waiting = on_terminal(&mut command, 100);
-    waiting.await_text("no daemon is running");
+    waiting.await_text("no daemon is running on this queue");
     let daemon = project.daemon();
     waiting.await_text("step ");
     let (code, text) = waiting.end();
@@ -189,7 +189,7 @@ fn ctrl_c_ends_a_wait_but_not_the_job() {
     project.plugin("echo", "echo");
     let mut command = project.command(&["enqueue", "echo", "1", "--wait"]);
     let waiting = on_terminal(&mut command, 100);
-    waiting.await_text("no daemon is running");
+    waiting.await_text("no daemon is running on this queue");
     let killed = Command::new("kill").args(["-INT", &waiting.child.id().to_string()]).status().unwrap();
     assert!(killed.success());
     let (code, text) = waiting.end();
