@@ -187,7 +187,8 @@ def _cpu(mode: str):
 
 def _cpu_ratio(mode: str, baseline: str, decimals: int):
     def cell(job):
-        if baseline not in job["cpu_ms"]:
+        # A very short run can use less than one clock tick.
+        if baseline not in job["cpu_ms"] or 0 in job["cpu_ms"][baseline]:
             return ""
         return summary.spread(list(map(truediv, job["cpu_ms"][mode], job["cpu_ms"][baseline])), decimals)
 
