@@ -59,7 +59,8 @@ fn unread_streams_of_a_long_log_take_little_memory() {
     assert!(text.ends_with("event: end\ndata: {\"status\":\"completed\"}\n\n"));
 
     let page = served.get(&format!("{path}?after=14500"));
-    assert_eq!(page["next"], 24_500);
+    let rest = served.get(&format!("{path}?after={}", page["next"].as_str().unwrap()));
+    assert_eq!(rest["lines"][0]["message"], messages[24_500]);
     assert!(field_of_each(&page["lines"], "message") == messages[14_500..24_500]);
 
     let printed: Value = serde_json::from_str(&served.project.jobq(&["logs", &id, "-o", "json"]).stdout).unwrap();

@@ -183,7 +183,7 @@ class TestFiles:
         hidden = [".env", ".tools/a.py", "data/.token"]
         ignored = ["local.py", "raw/a.csv", "data/b.csv", "data/deep/c.csv"]
         others = ["token", "tls.key", "out/report", "tools/pyvenv.cfg", "tools/a.py", "__pycache__/local.pyc"]
-        app.write(dict.fromkeys([*hidden, *ignored, *others, "data/a.csv", "venv/a.py"], "0123456789"))
+        app.write(dict.fromkeys([*hidden, *ignored, *others, "data/a.csv", "venv/a.py"], "KEY=0123456789"))
         app.write({".gitignore": "local.py\nraw/\n*.csv", "data/.gitignore": "!a.csv", "tls.crt": ""})
         settings = '[server]\ntls = { cert = "tls.crt", key = "tls.key" }\n[jobs.a]\nsecrets.TOKEN = { file = "token" }\n'
         app.write({"jobq.toml": settings + 'dirs = [{ host = "out", guest = "/out", write = true }]'})

@@ -284,7 +284,7 @@ class RefusalTest(CommandTest):
 
     def test_the_settings_must_be_readable(self) -> None:
         self.write({"jobs/work.py": ECHO})
-        self.assertRegex(self.refusal(), "^error: cannot read jobq.toml: .*No such file.*`--config`.*\n$")
+        self.assertRegex(self.refusal(), "^error: cannot read jobq.toml: .*no such file.*`--config`.*\n$")
         self.write({"broken.toml": "[jobs"})
         self.assertRegex(self.refusal("--config", "broken.toml"), "^error: cannot read broken.toml: .*\n$")
 
