@@ -79,7 +79,9 @@ async fn no_statement_reads_the_rows_that_cannot_run() {
 }
 
 fn assert_few(read: impl Iterator<Item = (String, u64)>, limit: u64) {
-    let too_many: Vec<_> = read.filter(|(_, pages)| *pages > limit).collect();
+    // Reading the catalogue costs more on a connection that hasn't cached it, however many jobs there are.
+    let of_queue = read.filter(|(text, _)| !text.contains("FROM pg_class"));
+    let too_many: Vec<_> = of_queue.filter(|(_, pages)| *pages > limit).collect();
     assert!(too_many.is_empty(), "{too_many:#?}");
 }
 
