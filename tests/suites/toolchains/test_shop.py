@@ -47,8 +47,8 @@ class Shop:
         return json.loads(output(job))
 
     def changed_types(self) -> list[str]:
-        steps = json.loads(self.jobq("deploy", "--dry-run", "-o", "json").stdout)
-        return [step["name"] for step in steps if step["action"] != "keep"]
+        release = json.loads(self.jobq("deploy", "--dry-run", "-o", "json").stdout)
+        return [job_type["name"] for job_type in release["types"] if job_type["action"] != "keep"]
 
 
 @pytest.fixture(scope="module")
