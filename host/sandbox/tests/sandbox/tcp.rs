@@ -272,6 +272,19 @@ async fn bytes_beyond_max_transfer_are_an_error() {
 }
 
 #[test]
+async fn a_read_does_not_wait_for_the_response_to_a_write_beyond_max_transfer() {
+    let server = plain().await;
+    let to = server.address.to_string();
+    let operations =
+        json!([{"op": "connect", "to": to}, {"op": "receive"}, {"op": "flood", "bytes": 4096}, {"op": "receive"}]);
+    let mut run = operating(&operations, &[&to]);
+    run.limits.max_transfer = 100;
+    let output = results(&run).await;
+    assert_eq!(output[..2], ["ok", "hello"]);
+    assert!(output[2..].iter().all(|result| result.contains("more than `max_transfer` allows")), "{output:?}");
+}
+
+#[test]
 async fn sockets_and_connections_are_limited_and_closed_with_the_attempt() {
     let mut server = plain().await;
     let to = server.address.to_string();

@@ -382,6 +382,19 @@ async fn sockets_need_their_grant_and_obey_max_transfer() {
 }
 
 #[test]
+async fn a_waiting_write_fails_once_reads_exceed_max_transfer() {
+    // The server never reads, so the guest's 16 MB fill the socket's buffers.
+    let server = Server::doing(|mut stream, _| async move {
+        _ = tokio::io::copy(&mut tokio::io::repeat(7), &mut stream).await;
+    })
+    .await;
+    let mut run = connecting(&peer(&server), performing(json!([talk(&server, 2_000_000)])));
+    run.limits.max_transfer = 20_000_000;
+    run.limits.memory = 256 << 20;
+    assert_eq!(results(&run).await, [r#"error: Other(Some("more than `max_transfer` allows"))"#]);
+}
+
+#[test]
 async fn joined_steps_are_replayed_after_an_interruption() {
     let slow = Server::stalling(b"").await;
     let fast = Server::responding(ok("fast")).await;

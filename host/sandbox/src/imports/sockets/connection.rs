@@ -183,9 +183,7 @@ impl Connection {
         let mut buffer = ReadBuf::new(&mut bytes);
         match ready!(self.poll_read(&mut buffer)) {
             Ok(()) if buffer.filled().is_empty() => self.receiving = Direction::Closed,
-            Ok(()) if !self.shared.count_transfer(buffer.filled().len()) => {
-                self.receiving = Direction::Failed(transfer_limit_error())
-            }
+            Ok(()) if !self.shared.count_transfer(buffer.filled().len()) => self.fail_at_transfer_limit(),
             Ok(()) => self.received = Bytes::copy_from_slice(buffer.filled()),
             Err(error) => self.receiving = Direction::Failed(error),
         }
@@ -231,12 +229,24 @@ impl Connection {
             return Err(StreamError::trap("the guest wrote more than `check-write` permitted"));
         }
         if !self.shared.count_transfer(bytes.len()) {
-            self.sending = Direction::Failed(transfer_limit_error());
+            self.fail_at_transfer_limit();
             return Err(self.sending.error());
         }
         self.unsent = bytes;
         _ = self.poll_sent();
         self.check_sending()
+    }
+
+    /// Fails both directions. Otherwise a read could wait for the response to bytes that were never sent, or a write for
+    /// a peer that is blocked until its own bytes are read.
+    fn fail_at_transfer_limit(&mut self) {
+        for direction in [&mut self.receiving, &mut self.sending] {
+            if matches!(direction, Direction::Open | Direction::Closing) {
+                let error = io::Error::new(ErrorKind::QuotaExceeded, "more than `max_transfer` allows");
+                *direction = Direction::Failed(error);
+            }
+        }
+        self.waiters.waker().wake();
     }
 
     fn check_sending(&mut self) -> StreamResult<()> {
@@ -248,10 +258,6 @@ impl Drop for Connection {
     fn drop(&mut self) {
         self.shared.roots_bytes.fetch_sub(self.roots_bytes, Ordering::Relaxed);
     }
-}
-
-fn transfer_limit_error() -> io::Error {
-    io::Error::new(ErrorKind::QuotaExceeded, "more than `max_transfer` allows")
 }
 
 /// The input stream of a connection.
