@@ -19,9 +19,9 @@ pub(crate) async fn require(pool: &PoolState, follow_ups: &[NewJob]) -> Result<(
     if follow_ups.is_empty() {
         return Ok(());
     }
-    let Some(disk) = pool.follow_ups.disk(&*pool.store).await else { return Ok(()) };
-    let reserve = pool.job_types.load().defaults().limits.disk_reserve.bytes(disk.total);
-    let kept = reserve.min(DiskReserve::Auto.bytes(disk.total)) / 2;
+    let reserve = pool.job_types.load().defaults().limits.disk_reserve;
+    let Some(disk) = pool.follow_ups.disk(&*pool.store, reserve).await else { return Ok(()) };
+    let kept = reserve.bytes(disk.total).min(DiskReserve::Auto.bytes(disk.total)) / 2;
     if disk.free < kept {
         return Err(StoreError::Full("the database, except for half of its `disk_reserve`".to_owned()));
     }

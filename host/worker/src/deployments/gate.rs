@@ -27,7 +27,8 @@ pub enum GateError {
 impl DeploymentGate {
     /// Returns a recent measurement of the database's disk, if the backend can measure it.
     pub async fn disk(&self) -> Option<DiskSpace> {
-        self.0.follow_ups.disk(&*self.0.store).await
+        let reserve = self.0.job_types.load().defaults().limits.disk_reserve;
+        self.0.follow_ups.disk(&*self.0.store, reserve).await
     }
 
     /// Returns whether `job_type` exists: it has a table in the settings, a plugin file or a deployment.

@@ -39,7 +39,7 @@ pub(crate) struct DbFiles {
     named: PathBuf,
     database: OpenedFile,
     log: OpenedFile,
-    /// The log, kept open for reading its header.
+    /// The log, kept open for reading its header and its size.
     log_header: File,
     index: OpenedFile,
     /// Set by the first fatal error. Nothing is written after it.
@@ -151,11 +151,16 @@ impl DbFiles {
 
     /// Returns the sizes of the files and the free space on their disk, in bytes.
     pub(crate) fn sizes(&self) -> Storage {
-        let size = |file: &OpenedFile| file.path.metadata().map(|file| file.len()).unwrap_or_default();
+        let database = self.database.path.metadata().map_or(0, |file| file.len());
         let disk = statvfs(&self.database.path).ok();
         let free = disk.as_ref().map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize));
         let capacity = disk.map(|disk| disk.f_blocks.saturating_mul(disk.f_frsize));
-        Storage { database: size(&self.database), log: size(&self.log), free, capacity, ..Storage::default() }
+        Storage { database, log: self.log_size(), free, capacity, ..Storage::default() }
+    }
+
+    /// Returns the size of the log's file in bytes.
+    pub(crate) fn log_size(&self) -> u64 {
+        self.log_header.metadata().map_or(0, |log| log.len())
     }
 
     /// Returns how many bytes a transaction can write to the log and still leave as much room for others. `size` is the
@@ -176,7 +181,7 @@ impl DbFiles {
 
     /// Returns a warning for the operator if the log is very large or the database has several hard links.
     pub(crate) fn warning(&self) -> Option<String> {
-        let size = self.log.path.metadata().map_or(0, |log| log.len());
+        let size = self.log_size();
         if size > LARGE_LOG {
             let size = ByteSize::b(size);
             return Some(format!(

@@ -18,13 +18,54 @@ const ROW_SIZE: Sql =
 /// The space that is kept for the log, in bytes. A small disk keeps a sixteenth of its capacity instead.
 const MARGIN: u64 = 16 << 20;
 
+/// With this many bytes to spare, the exact checks are skipped. It is far more than [`MARGIN`] and SQLite's cache of 8
+/// MiB, which holds the pages of a transaction that aren't in the log yet.
+const PLENTY: u64 = 1 << 30;
+
 /// Returns the size of the database in bytes, including the open transaction and the pages that only the log has.
 pub(crate) fn size(db: &Session<'_>) -> Result<u64> {
     Ok(db.first(SIZE, [], |row| row.get::<_, i64>(0))?.unwrap_or(0).unsigned_abs())
 }
 
-/// Returns whether the open transaction may commit. `before` is the database's size when it began.
-pub(crate) fn may_commit(db: &Session<'_>, before: u64, files: &DbFiles) -> Result<bool> {
+/// The room on the disk when a transaction began.
+#[derive(Clone, Copy)]
+pub(crate) enum Room {
+    /// A checkpoint of the whole log would leave [`PLENTY`]. The fields are the sizes of the files.
+    Plenty { database: u64, log: u64 },
+    /// There is less. `size` is that of the database, as [`size`] returns it.
+    Limited { size: u64 },
+}
+
+impl Room {
+    /// Asks the database for its size only if `files` show that the room is limited.
+    pub(crate) fn measure(db: &Session<'_>, files: &Storage) -> Result<Self> {
+        if is_plenty(files) {
+            return Ok(Self::Plenty { database: files.database, log: files.log });
+        }
+        Ok(Self::Limited { size: size(db)? })
+    }
+
+    /// Returns the size of the database, or more. A checkpoint adds at most what the log holds.
+    pub(crate) const fn max_size(self) -> u64 {
+        match self {
+            Self::Plenty { database, log } => database + log,
+            Self::Limited { size } => size,
+        }
+    }
+}
+
+/// Returns whether the disk has so much room that a transaction can't use it up without first extending the log.
+pub(crate) fn is_plenty(files: &Storage) -> bool {
+    disk(files).is_none_or(|(free, _)| free >= files.log + PLENTY)
+}
+
+/// Returns whether the open transaction, which began with `room`, may commit.
+pub(crate) fn may_commit(db: &Session<'_>, room: Room, files: &DbFiles) -> Result<bool> {
+    let before = match room {
+        Room::Plenty { log, .. } if files.log_size() <= log => return Ok(true),
+        Room::Plenty { database, .. } => database,
+        Room::Limited { size } => size,
+    };
     let after = size(db)?;
     if after <= before || spare(after, &files.sizes()).is_some_and(|spare| spare >= 2 * MARGIN) {
         return Ok(true);

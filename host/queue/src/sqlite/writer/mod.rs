@@ -33,12 +33,12 @@ use super::db::lock_wait::{LockWait, LockWaitError};
 use super::db::session::Session;
 use super::dispatch::claim;
 use super::files::db_files::DbFiles;
-use super::files::room;
+use super::files::room::{self, Room};
 use super::options::QueueOptions;
 use super::stats::{activity, upkeep};
 use crate::engine::backend::BatchOrder;
 use crate::sql::{Sql, sql};
-use crate::{LongPoll, StoreError, WriteContext, WriteTimes};
+use crate::{LongPoll, Storage, StoreError, WriteContext, WriteTimes};
 
 /// The maximum number of commands in one transaction.
 const MAX_BATCH: usize = 1024;
@@ -231,6 +231,8 @@ struct WriterLoop<'c> {
     pacer: RefCell<Pacer>,
     /// The last value of `PRAGMA data_version`.
     data_version: Cell<Option<i64>>,
+    /// The sizes of the files and the free space when the latest transaction began.
+    sizes: RefCell<Storage>,
     /// Whether to stop after the current batch.
     is_closing: Cell<bool>,
 }
@@ -256,6 +258,7 @@ impl<'c> WriterLoop<'c> {
             maintenance: Maintenance::new(files, &options.table, checkpointer),
             pacer: RefCell::default(),
             data_version: Cell::new(None),
+            sizes: RefCell::default(),
             is_closing: Cell::new(false),
         }
     }
@@ -270,7 +273,7 @@ impl<'c> WriterLoop<'c> {
             if !batch.is_empty() {
                 self.yield_to_other_writers(&mut batch);
                 let committed = self.write(&mut batch);
-                if matches!(committed, Err(StoreError::Full(_))) || room::is_scarce(&self.files.sizes()) {
+                if matches!(committed, Err(StoreError::Full(_))) || self.is_room_scarce() {
                     self.maintenance.recycle_log(&self.session);
                 }
                 Replies { batch, committed }.send(self.shared.runtime.get());
@@ -281,6 +284,10 @@ impl<'c> WriterLoop<'c> {
                 self.maintenance.run(&self.session);
             }
         }
+    }
+
+    fn is_room_scarce(&self) -> bool {
+        !room::is_plenty(&self.sizes.borrow()) && room::is_scarce(&self.files.sizes())
     }
 
     /// Leaves the lock free for as long as the pacer says, and adds the commands that arrive meanwhile to the batch.
@@ -408,14 +415,14 @@ impl<'c> WriterLoop<'c> {
     fn run_and_commit(&self, batch: &mut Batch, run: Runner) -> Result<Run, BatchError> {
         self.files.check()?;
         self.detect_external_commits()?;
-        let before = room::size(&self.session)?;
-        self.session.deletions.reset(self.session.connection(), before)?;
+        let room = Room::measure(&self.session, &self.sizes.borrow())?;
+        self.session.deletions.reset(self.session.connection(), room.max_size())?;
         if run(&self.session, batch)? == Run::RolledBack {
             return Ok(Run::RolledBack);
         }
         activity::write(&self.session)?;
         upkeep::run_if_due(&self.session)?;
-        if !room::may_commit(&self.session, before, self.files)? {
+        if !room::may_commit(&self.session, room, self.files)? {
             return Err(StoreError::Full("the database".to_owned()).into());
         }
         self.session.execute(sql!("COMMIT"), [])?;
@@ -453,7 +460,10 @@ impl<'c> WriterLoop<'c> {
     /// Tries once to take the write lock. On a nearly full disk, it also counts as taken while a reader keeps the
     /// database's new pages from being checkpointed.
     fn lock(&self) -> Result<()> {
-        let needs_checkpoint = || room::needs_checkpoint_first(&self.session, &self.files.sizes());
+        let needs_checkpoint = || {
+            self.sizes.replace(self.files.sizes());
+            room::needs_checkpoint_first(&self.session, &self.sizes.borrow())
+        };
         if needs_checkpoint()? {
             self.maintenance.recycle_log(&self.session);
             if needs_checkpoint()? {
