@@ -15,7 +15,7 @@ use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::{self, Client};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use jobq_config::credentials::redact;
-use jobq_queue::Id;
+use jobq_daemon::api::jobs::automatic_key;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::{self, CertificateError, ClientConfig, RootCertStore};
 
@@ -93,7 +93,7 @@ impl Remote {
     /// retried for up to [`PATIENCE`].
     pub(super) async fn send(&self, mut call: Call) -> Result<Response<Bytes>, Failure> {
         if call.repetition == Repetition::WithKey {
-            call = call.header(IDEMPOTENCY_KEY, Id::generate().to_string());
+            call = call.header(IDEMPOTENCY_KEY, automatic_key::generate(WRITE_TIMEOUT + PATIENCE));
         }
         let mut lost_at = None;
         let mut may_have_arrived = false;

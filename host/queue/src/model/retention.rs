@@ -27,6 +27,11 @@ impl Retention {
             Status::Pending | Status::Running | Status::Failed => None,
         }
     }
+
+    /// Returns how long a finished job is kept at least, whatever its status.
+    pub fn shortest(&self) -> Option<Duration> {
+        [self.completed, self.cancelled, self.dead].into_iter().flatten().min()
+    }
 }
 
 /// How long the jobs of a type may wait to start, and are kept once they have finished.

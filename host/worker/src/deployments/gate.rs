@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jobq_queue::{JobType, StoreError};
+use jobq_queue::{JobType, Retention, StoreError};
 use thiserror::Error;
 
 use crate::authorization::{Denial, DiskSpace};
@@ -29,6 +29,11 @@ impl DeploymentGate {
     pub async fn disk(&self) -> Option<DiskSpace> {
         let reserve = self.0.job_types.load().defaults().limits.disk_reserve;
         self.0.follow_ups.disk(&*self.0.store, reserve).await
+    }
+
+    /// Returns the retention that the queue applies to `job_type`, or `None` while the pool is starting.
+    pub fn retention(&self, job_type: &JobType) -> Option<Retention> {
+        self.0.shared.written.borrow().as_ref().map(|written| written.retention.of(job_type.as_str()))
     }
 
     /// Returns whether `job_type` exists: it has a table in the settings, a plugin file or a deployment.

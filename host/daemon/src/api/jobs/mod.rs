@@ -1,6 +1,7 @@
 //! Enqueuing, inspecting and changing jobs.
 
 pub(crate) mod authorize;
+pub mod automatic_key;
 pub mod bulk;
 pub mod change;
 pub mod dead_groups;

@@ -19,7 +19,7 @@ use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 use crate::server::request::batch::{Batch, OnUnknown, refused_types};
 use crate::server::request::body::{RawBody, require_type};
-use crate::server::request::idempotency;
+use crate::server::request::idempotency::{self, Repetition};
 use crate::server::request::new_jobs::{Admitted, admit};
 use crate::server::request::parameters::Parameters;
 use crate::server::request::view::View;
@@ -49,12 +49,19 @@ pub(crate) async fn add(
     parameters.end()?;
 
     let key = idempotency::key_of(&body.headers, &body.bytes, &client)?;
-    let jobs = admit_one(&app, &client, force, &body).await;
+    let mut jobs = admit_one(&app, &client, force, &body).await;
     let notes = match &jobs {
         Ok(admitted) if wants_notes && client.may_read() => notes(&admitted.jobs, &app, &client).await?,
         _ => Vec::new(),
     };
-    let (results, is_replay) = idempotency::enqueue(&app, &author, key, jobs, lock_timeout).await?;
+    let repetition = match key.zip(idempotency::automatic_key_of(&body.headers)) {
+        Some((key, automatic)) => {
+            let job = jobs.as_mut().ok().and_then(|admitted| admitted.jobs.first_mut());
+            Repetition::by_id(&app, key, automatic, job)
+        }
+        None => Repetition::by_response(key),
+    };
+    let (results, is_replay) = idempotency::enqueue(&app, &author, repetition, jobs, lock_timeout).await?;
     let Some(result) = results.first() else { return Err(Problem::unavailable("the queue returned no result", 1)) };
     let object = EnqueuedObject { notes, ..EnqueuedObject::from(result) };
     let location = HeaderValue::from_str(&format!("/v1/jobs/{}", object.id));
@@ -118,7 +125,8 @@ pub(crate) async fn add_many(
     let owner = client.clone();
     let key = tokio::task::spawn_blocking(move || idempotency::key_of(&headers, &bytes, &owner)).await??;
     let jobs = admit_many(&app, &client, force, body).await;
-    let (results, is_replay) = idempotency::enqueue(&app, &author, key, jobs, lock_timeout).await?;
+    let (results, is_replay) =
+        idempotency::enqueue(&app, &author, Repetition::by_response(key), jobs, lock_timeout).await?;
     let jobs = results.iter().map(EnqueuedObject::from).collect();
     Ok((replay_headers(is_replay), Json(EnqueuedJobs { jobs })))
 }

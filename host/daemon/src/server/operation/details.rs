@@ -73,6 +73,10 @@ If you get no response, repeat the request with the same `Idempotency-Key` and a
 request succeeded, you get its response again with the header `Idempotency-Replayed: true`, and nothing changes. Each \
 token has its own keys, which are kept for 7 days.
 
+jobq's clients generate keys of the form `jobq-auto:MILLISECONDS:SECONDS:RANDOM`: the Unix time, how long they will \
+retry, and a unique value. The job's id is derived from such a key and the body, so the daemon needn't store the key. \
+It does so only if the job has a unique key, or if a retention period is shorter than `SECONDS` plus ten minutes.
+
 On SQLite, the request waits while another process holds the write lock, and may enqueue the job even if you \
 have disconnected. Set `lock_timeout` to get a `database_locked` error instead.";
 

@@ -1,14 +1,18 @@
 //! `Idempotency-Key`: lets a client retry a request without enqueueing duplicates.
+//!
+//! A repetition is recognised by the stored response to its key, or by its job's id if the key is
+//! [automatic](crate::api::jobs::automatic_key).
 
 use std::time::{Duration, Instant};
 
 use axum::http::StatusCode;
 use axum::http::header::{HeaderMap, HeaderName};
-use jobq_queue::{Digest, Enqueued, KeyedResponse, NewJob, RequestKey, StoreError, WriteContext};
+use jobq_queue::{Digest, Enqueued, Id, KeyedResponse, NewJob, RequestKey, StoreError, WriteContext};
 
 use super::access::Client;
 use super::author::Author;
 use super::new_jobs::Admitted;
+use crate::api::jobs::automatic_key::AutomaticKey;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 
@@ -33,15 +37,69 @@ pub(crate) fn key_of(headers: &HeaderMap, body: &[u8], client: &Client) -> Resul
     Ok(Some(RequestKey { key: Digest::of(&[owner.as_bytes(), key.as_bytes()].concat()), body: Digest::of(body) }))
 }
 
-/// Enqueues the jobs of a request, unless a request with the same `key` has already been processed. Returns the
-/// results, and `true` if they are the stored results of that earlier request.
+/// Returns a request's `Idempotency-Key` if a client has generated it for its own retries.
+pub(crate) fn automatic_key_of(headers: &HeaderMap) -> Option<AutomaticKey> {
+    AutomaticKey::parse(headers.get(KEY)?.to_str().ok()?)
+}
+
+/// How a repetition of a request is recognised.
+#[derive(Clone, Default)]
+pub(crate) struct Repetition {
+    key: Option<RequestKey>,
+    /// The id of the request's only job, if it is derived from the key.
+    id: Option<Id>,
+    /// Whether that id is enough, so that no response has to be stored.
+    is_id_enough: bool,
+}
+
+impl Repetition {
+    /// Recognises a repetition by the stored response to `key`.
+    pub(crate) fn by_response(key: Option<RequestKey>) -> Self {
+        Self { key, ..Self::default() }
+    }
+
+    /// Gives `job` the id that follows from its automatic key. `job` is `None` if it was refused this time.
+    ///
+    /// The job gets that id even if a response is stored too, because the retention may differ at the next try.
+    pub(crate) fn by_id(app: &App, key: RequestKey, automatic: AutomaticKey, job: Option<&mut NewJob>) -> Self {
+        let id = automatic.job_id(key);
+        let mut is_id_enough = false;
+        if let Some(job) = job {
+            job.id = id.clone();
+            let retention = app.host.as_ref().and_then(|host| host.gate.retention(&job.job_type));
+            // With a unique key, the response may name another job instead.
+            is_id_enough = job.key.is_none() && retention.is_some_and(|kept| !automatic.may_outlast(kept));
+        }
+        Self { key: Some(key), id: Some(id), is_id_enough }
+    }
+
+    async fn write(&self, app: &App, context: &WriteContext, jobs: Vec<NewJob>) -> Result<KeyedResponse, StoreError> {
+        match self.key {
+            Some(key) if !self.is_id_enough => app.store.enqueue_once(context, key, jobs).await,
+            _ => app.store.enqueue(context, jobs).await.map(KeyedResponse::First),
+        }
+    }
+
+    /// Returns the response to an earlier try of the request, if one was carried out.
+    async fn replay(&self, app: &App) -> Result<Option<KeyedResponse>, StoreError> {
+        let Some(key) = self.key else { return Ok(None) };
+        if let Some(response) = app.reads.replay(key).await? {
+            return Ok(Some(response));
+        }
+        let Some(id) = &self.id else { return Ok(None) };
+        Ok(app.reads.find(id).await?.map(|job| KeyedResponse::Replayed(vec![Enqueued::Added(job.id)])))
+    }
+}
+
+/// Enqueues the jobs of a request, unless it is a repetition of one that was carried out. Returns the results, and
+/// `true` if they are those of that earlier request.
 ///
 /// `jobs` holds the admitted jobs, or why they were refused. A repeated request gets the original results even if its
 /// jobs are no longer valid, for example because a parent has died since.
 pub(crate) async fn enqueue(
     app: &App,
     author: &Author,
-    key: Option<RequestKey>,
+    repetition: Repetition,
     jobs: Result<Admitted, Problem>,
     lock_timeout: Option<Duration>,
 ) -> Result<(Vec<Enqueued>, bool), Problem> {
@@ -50,15 +108,17 @@ pub(crate) async fn enqueue(
         Ok(Admitted { jobs, room: _room, tenants }) => {
             let lock_deadline = lock_timeout.and_then(|timeout| Instant::now().checked_add(timeout));
             let context = WriteContext { lock_deadline, ..author.requiring(tenants) };
-            match write(app, &context, key, jobs).await {
+            match repetition.write(app, &context, jobs).await {
                 Err(StoreError::Busy) if lock_timeout.is_some() => {
-                    replay(app, key).await?.ok_or_else(Problem::database_locked)?
+                    repetition.replay(app).await?.ok_or_else(Problem::database_locked)?
                 }
+                // The database refuses an id that is taken.
+                Err(error @ StoreError::Refused(_)) => repetition.replay(app).await?.ok_or(error)?,
                 written => written?,
             }
         }
         Err(problem) if problem.is_forbidden() => return Err(problem),
-        Err(problem) => replay(app, key).await?.ok_or(problem)?,
+        Err(problem) => repetition.replay(app).await?.ok_or(problem)?,
     };
     match response {
         KeyedResponse::First(results) => Ok((results, false)),
@@ -68,21 +128,4 @@ pub(crate) async fn enqueue(
             Err(Problem::new(StatusCode::CONFLICT, "key_conflict", detail).hint("use a new key for each request"))
         }
     }
-}
-
-async fn write(
-    app: &App,
-    context: &WriteContext,
-    key: Option<RequestKey>,
-    jobs: Vec<NewJob>,
-) -> Result<KeyedResponse, StoreError> {
-    match key {
-        Some(key) => app.store.enqueue_once(context, key, jobs).await,
-        None => app.store.enqueue(context, jobs).await.map(KeyedResponse::First),
-    }
-}
-
-async fn replay(app: &App, key: Option<RequestKey>) -> Result<Option<KeyedResponse>, StoreError> {
-    let Some(key) = key else { return Ok(None) };
-    app.reads.replay(key).await
 }

@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use thiserror::Error;
 
+use crate::Digest;
+
 /// The public id of a job: a UUID version 7, or any text that its creator chose.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Id(Arc<str>);
@@ -18,6 +20,12 @@ impl Id {
     /// Generates a version 7 UUID. These are ordered by time, so inserts append to the index on ids.
     pub fn generate() -> Self {
         Self(uuid::Uuid::now_v7().to_string().into())
+    }
+
+    /// Returns the version 7 UUID whose time is `millis` since the Unix epoch, and whose 74 other bits come from `hash`.
+    pub fn derive(millis: u64, hash: Digest) -> Self {
+        let bits = std::array::from_fn(|index| hash.0[index]);
+        Self(uuid::Builder::from_unix_timestamp_millis(millis, &bits).into_uuid().to_string().into())
     }
 
     /// Parses an id from user input.
