@@ -136,3 +136,18 @@ func TestARetryAfterBeyondTheTimeoutEndsTheCall(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestAGeneratedKeySaysHowLongItIsRetried(t *testing.T) {
+	client := serve(t, Config{Timeout: time.Minute}, func(w http.ResponseWriter, r *http.Request) {
+		var millis int64
+		var random string
+		key := r.Header.Get("Idempotency-Key")
+		if _, err := fmt.Sscanf(key, "jobq-auto:%d:60:%s", &millis, &random); err != nil {
+			t.Errorf("%s: %v", key, err)
+		}
+		io.WriteString(w, `{"id": "a", "added": true}`)
+	})
+	if _, err := client.Enqueue(t.Context(), "work", nil, nil); err != nil {
+		t.Error(err)
+	}
+}

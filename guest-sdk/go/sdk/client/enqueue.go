@@ -45,7 +45,7 @@ func (c *Client) Enqueue(ctx context.Context, jobType string, payload any, optio
 	err = c.sendWithRetries(ctx, request{
 		path:           "/v1/jobs",
 		body:           body,
-		idempotencyKey: cmp.Or(job.IdempotencyKey, rand.Text()),
+		idempotencyKey: cmp.Or(job.IdempotencyKey, automaticKey(c.timeout)),
 		force:          job.Force,
 		response:       &enqueued,
 	})
@@ -53,6 +53,11 @@ func (c *Client) Enqueue(ctx context.Context, jobType string, payload any, optio
 		return Enqueued{}, err
 	}
 	return enqueued, nil
+}
+
+// automaticKey returns a key that is repeated for at most timeout. The daemon usually needn't store such a key.
+func automaticKey(timeout time.Duration) string {
+	return fmt.Sprintf("jobq-auto:%d:%.0f:%s", time.Now().UnixMilli(), timeout.Seconds(), rand.Text())
 }
 
 // body returns the job as the HTTP API expects it.

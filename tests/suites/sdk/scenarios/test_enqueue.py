@@ -25,6 +25,16 @@ class PythonEnqueue(Scenario):
                     if name in TRANSIENT:
                         self.assertEqual([outcome for outcome in outcomes if "id" not in outcome], [])
 
+    def test_the_key_of_a_lone_call_is_not_stored(self) -> None:
+        # Once a job has run, the daemon knows the queue's retention.
+        self.start_worker()
+        self.result(self.add())
+        stored = len(self.query("SELECT 1 FROM jobs__requests"))
+        self.proxy.once("/v1/jobs", faults.cut_after_commit)
+        calls = [call({"script": []})]
+        self.assert_truthful(calls, self.start_enqueue(calls)())
+        self.assertEqual(len(self.query("SELECT 1 FROM jobs__requests")), stored)
+
     def test_a_lasting_fault_is_an_error_that_tells_the_truth(self) -> None:
         runs = []
         for name, fault in (FAULTS | {"early 413": faults.early(413)}).items():

@@ -22,6 +22,8 @@ import { Transport } from './transport.js'
 /** The longest wait of a long poll, in milliseconds. */
 export const MAX_WAIT = 30_000
 
+const JSON_HEADERS = { 'content-type': 'application/json' }
+
 /** Bursts of requests queue for this many connections, well below the daemon's limit. */
 const MAX_CONNECTIONS = 64
 
@@ -92,8 +94,8 @@ export class Api {
   async send(request, timeout = this.timeout) {
     const { method = 'POST', body, transport, signal } = request
     const path = this.#prefix + request.path
-    const contentType = body !== undefined && { 'content-type': 'application/json' }
-    const headers = { ...this.#headers, ...contentType, ...request.headers }
+    // V8 is slow to add properties to an object that it has made by spreading another.
+    const headers = Object.assign({}, this.#headers, body === undefined ? undefined : JSON_HEADERS, request.headers)
     const pool = transport ?? this.#shared
     const response = await pool.send({ method, path, headers, body }, Math.max(100, timeout), signal)
     return this.#read(response, request)

@@ -68,11 +68,13 @@ export class HttpEnqueuer {
   /** @param {Call<Enqueued>[]} calls */
   async #sendBatch(calls) {
     const deadline = calls[calls.length - 1].time + this.#api.timeout
-    const options = { deadline, transport: this.#transport }
+    const transport = this.#transport
     const [first] = calls
-    if (calls.length === 1) return first.resolve(await this.#sendOne(first.json, { ...options, signal: first.signal }))
+    if (calls.length === 1) {
+      return first.resolve(await this.#sendOne(first.json, { deadline, transport, signal: first.signal }))
+    }
     try {
-      const results = await this.many(calls, options)
+      const results = await this.many(calls, { deadline, transport })
       calls.forEach((call, index) => call.resolve(results[index]))
     } catch (error) {
       if (!(error instanceof ApiError && error.status < 500 && !error.mayHaveBeenAdded)) throw error
@@ -90,14 +92,14 @@ export class HttpEnqueuer {
    * @param {(body: any) => unknown} isExpected
    * @param {SendOptions} options
    */
-  async #post(path, body, isExpected, { idempotencyKey = randomUUID(), force, signal, deadline, transport }) {
-    const request = { body, headers: { 'idempotency-key': idempotencyKey }, isExpected, signal, transport }
+  async #post(path, body, isExpected, { idempotencyKey, force, signal, deadline, transport }) {
+    const headers = { 'idempotency-key': idempotencyKey ?? automaticKey(this.#api.timeout) }
     let mayHaveBeenAdded = false
     /** @param {number} timeout */
     const send = async (timeout) => {
       const query = `${lockTimeoutParameter(timeout)}${force ? '&force=true' : ''}`
       try {
-        return await this.#api.send({ ...request, path: `${path}?${query}` }, timeout)
+        return await this.#api.send({ path: `${path}?${query}`, body, headers, isExpected, signal, transport }, timeout)
       } catch (error) {
         // The daemon would have refused any earlier try in the same way, or else replayed its response now.
         const isInvalid = error instanceof ApiError && ['bad_request', 'too_large'].includes(error.code)
@@ -112,6 +114,12 @@ export class HttpEnqueuer {
     }
   }
 }
+
+/**
+ * Returns a key that is repeated for at most `timeout` milliseconds. The daemon usually needn't store such a key.
+ * @param {number} timeout
+ */
+const automaticKey = (timeout) => `jobq-auto:${Date.now()}:${Math.ceil(timeout / 1000)}:${randomUUID()}`
 
 /** @param {any} body */
 const isEnqueued = (body) => typeof body?.id === 'string' && typeof body.added === 'boolean'

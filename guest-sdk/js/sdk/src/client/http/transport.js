@@ -90,14 +90,19 @@ export class Transport {
 
       /** @type {Buffer[]} */
       const chunks = []
-      let head = { status: 0, headers: {} }
+      /** @type {HttpResponse} */
+      const response = { status: 0, headers: {}, text: '' }
       this.#pool.dispatch(chunked(request), {
         onRequestStart: (started) => (isSettled ? started.abort(new Error('abandoned')) : (controller = started)),
-        onResponseStart: (_, status, headers) => (head = { status, headers }),
+        onResponseStart: (_, status, headers) => {
+          response.status = status
+          response.headers = headers
+        },
         onResponseData: (_, chunk) => chunks.push(chunk),
         onResponseEnd: () => {
           settle()
-          resolve({ ...head, text: Buffer.concat(chunks).toString() })
+          response.text = (chunks.length === 1 ? chunks[0] : Buffer.concat(chunks)).toString()
+          resolve(response)
         },
         onResponseError: (_, error) => fail(error),
       })

@@ -50,7 +50,7 @@ class EnqueueRequest:
         path = "/v1/jobs/bulk" if self._is_bulk else "/v1/jobs"
         query = endpoint.lock_timeout_parameter() + ("&force=true" if first.force else "")
         self.path = f"{path}?{query}"
-        self.headers = {"Idempotency-Key": first.idempotency_key or secrets.token_hex(16)}
+        self.headers = {"Idempotency-Key": first.idempotency_key or _automatic_key(endpoint.timeout)}
         self.body = json_array(self._jobs) if self._is_bulk else self._jobs[0].json
 
     def parse(self, body: bytes | None) -> list[Enqueued]:
@@ -58,6 +58,11 @@ class EnqueueRequest:
         if len(results) != len(self._jobs):
             raise ValueError("expected one result for each job")
         return results
+
+
+def _automatic_key(timeout: float) -> str:
+    """Returns a key that is repeated for at most `timeout` seconds. The daemon usually needn't store such a key."""
+    return f"jobq-auto:{time.time_ns() // 1_000_000}:{timeout:.0f}:{secrets.token_hex(16)}"
 
 
 def may_have_added(error: JobqError) -> bool:
