@@ -15,6 +15,9 @@ fn only_own_names_are_served_and_other_sites_cannot_post() {
     post(("Sec-Fetch-Site", "cross-site")).problem(403, "forbidden");
     post(("Origin", "https://evil.example")).problem(403, "forbidden");
     assert_eq!(post(("Sec-Fetch-Site", "same-origin")).status, 201);
+    for header in [("Sec-Fetch-Site", "same-origin"), ("Origin", "null")] {
+        assert!(post(header).header("content-security-policy").is_some(), "{header:?}");
+    }
 
     for path in ["/", "/v1/status", "/v1/nothing", "/openapi.json"] {
         let response = served.send("GET", path, &[], "");

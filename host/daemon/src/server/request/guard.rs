@@ -39,6 +39,9 @@ pub(crate) async fn guard(State(app): State<Arc<App>>, request: Request, next: N
     let settings = app.settings();
     let (mut head, body) = request.into_parts();
     let is_read = head.method.is_safe();
+    // Browsers send `Origin` with every request that may change something. Other clients would only spend time on
+    // parsing the security headers.
+    let may_be_browser = is_read || head.headers.contains_key(ORIGIN) || head.headers.contains_key(FETCH_SITE);
     let mut response = match identify(&app, &head, &settings).await {
         Ok(client) => {
             head.extensions.insert(client);
@@ -56,7 +59,10 @@ pub(crate) async fn guard(State(app): State<Arc<App>>, request: Request, next: N
     if is_read {
         response.headers_mut().insert(TIME, app.reads.now().as_millis().into());
     }
-    add_security_headers(response.headers_mut());
+    response.headers_mut().entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
+    if may_be_browser {
+        add_security_headers(response.headers_mut());
+    }
     response
 }
 
@@ -85,7 +91,6 @@ fn add_security_headers(headers: &mut HeaderMap) {
     ] {
         headers.insert(name, HeaderValue::from_static(value));
     }
-    headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
 }
 
 fn check(method: &Method, uri: &Uri, headers: &HeaderMap, hosts: &[String]) -> Result<(), Problem> {
