@@ -83,11 +83,11 @@ const hasExitHooks = () => hasListeners && process.listenerCount('beforeExit') +
 /** Ends the attempt, but keeps its timers and connections. `context` is the one in which the attempt began. */
 function prepareNextAttempt(context) {
   // Rejecting the wait would run code that a fresh instance never runs. Abandoning it could leak a lock.
-  if (invocation.workflow.hasPendingCall()) return reuse.retireForOpenWait()
+  if (invocation.startedWorkflow?.hasPendingCall()) return reuse.retireForOpenWait()
   readArrivedResponses()
   throwIfUncaught()
 
-  invocation.workflow.stop(endedError)
+  invocation.stop(endedError)
   revoke(host)
   watchJobs(undefined)
   endAttempt()
@@ -106,6 +106,6 @@ watchLateErrors((error) => {
 /** If a finished step has started the failing code, a retry would skip it and complete, so the error becomes fatal. */
 function throwIfUncaught() {
   if (uncaught === undefined) return
-  const step = runInContext(uncaught.context, () => invocation.workflow.currentFinishedStep())
+  const step = runInContext(uncaught.context, () => invocation.startedWorkflow?.currentFinishedStep())
   throw step === undefined ? uncaught.error : new Misuse(failedLate(step), { cause: uncaught.error })
 }

@@ -4,72 +4,70 @@ import { format } from 'node:util'
 
 import { EncodedJob } from '../values/new-job.js'
 import { problemOf } from '../values/validate.js'
-import { stepFunctions } from './steps.js'
+import { lazyObject } from './lazy-object.js'
+import { STEP_FUNCTIONS } from './steps.js'
 
 /** @import { JobOptions } from '../values/new-job.js' */
-/** @import { Workflow } from '../workflow/workflow.js' */
 /** @import { Host } from './host.js' */
-/** @import { Context, Level } from './types.js' */
+/** @import { Invocation } from './invocation.js' */
+/** @import { Context } from './types.js' */
+
+/** @type {{ [Name in keyof Context]?: (invocation: Invocation) => Context[Name] }} */
+const FIELDS = {
+  jobId: ({ host }) => host.job.id,
+  jobType: ({ host }) => host.job.type,
+  attempt: ({ host }) => host.job.attempt,
+  maxAttempts: ({ host }) => host.job.maxAttempts,
+  enqueuedAt: ({ host }) => host.details().enqueuedAt,
+  scheduledAt: ({ host }) => host.details().scheduledAt,
+  startedAt: ({ host }) => host.details().startedAt,
+  timeoutMs: ({ host }) => host.details().timeoutMs,
+  memoryLimit: ({ host }) => host.details().memoryLimit,
+  fuelLimit: ({ host }) => host.details().fuelLimit,
+  traceparent: ({ host }) => host.details().traceparent,
+  signal: ({ host }) => host.signal(),
+  env: () => process.env,
+}
+
+/**
+ * Each entry creates a function that doesn't use `this`, so that a handler can destructure its context.
+ * @type {{ [Name in keyof Context]?: (invocation: Invocation) => Context[Name] }}
+ */
+const FUNCTIONS = {
+  log: ({ host }) => logger(host),
+  remainingMs: (invocation) => () => invocation.host.remainingMs(),
+  isCancelled: (invocation) => () => invocation.host.isCancelled(),
+  progress:
+    ({ host }) =>
+    (percent, message = '') =>
+      host.progress(percentage(percent), format(message)),
+  enqueue:
+    (invocation) =>
+    (type, ...[payload, options]) =>
+      invocation.host.enqueue(invocation.startedWorkflow?.owner(), followUp(type, payload, options)),
+  stepKey: (invocation) => (name) => `${invocation.host.job.id}:${name}`,
+  ...STEP_FUNCTIONS,
+}
+
+const MEMBERS = { getters: FIELDS, values: FUNCTIONS }
 
 /**
  * Creates a context without calling the host, so that the engine can do it when it is built.
- * @param {Host} host
- * @param {Workflow} workflow
+ * @param {Invocation} invocation
  * @returns {Context}
  */
-export function createContext(host, workflow) {
-  /** @type {(level: Level) => (...values: unknown[]) => void} */
-  const logAt =
-    (level) =>
-    (...values) =>
-      host.log(level, format(...values))
+export const createContext = (invocation) => lazyObject(MEMBERS, invocation)
+
+/**
+ * @param {Host} host
+ * @returns {Context['log']}
+ */
+function logger(host) {
   return {
-    get jobId() {
-      return host.job.id
-    },
-    get jobType() {
-      return host.job.type
-    },
-    get attempt() {
-      return host.job.attempt
-    },
-    get maxAttempts() {
-      return host.job.maxAttempts
-    },
-    get enqueuedAt() {
-      return host.details().enqueuedAt
-    },
-    get scheduledAt() {
-      return host.details().scheduledAt
-    },
-    get startedAt() {
-      return host.details().startedAt
-    },
-    get timeoutMs() {
-      return host.details().timeoutMs
-    },
-    get memoryLimit() {
-      return host.details().memoryLimit
-    },
-    get fuelLimit() {
-      return host.details().fuelLimit
-    },
-    get traceparent() {
-      return host.details().traceparent
-    },
-    get signal() {
-      return host.signal()
-    },
-    get env() {
-      return process.env
-    },
-    log: { debug: logAt('debug'), info: logAt('info'), warn: logAt('warn'), error: logAt('error') },
-    remainingMs: () => host.remainingMs(),
-    isCancelled: () => host.isCancelled(),
-    progress: (percent, message = '') => host.progress(percentage(percent), format(message)),
-    enqueue: (type, ...[payload, options]) => host.enqueue(workflow.owner(), followUp(type, payload, options)),
-    stepKey: (name) => `${host.job.id}:${name}`,
-    ...stepFunctions(workflow),
+    debug: (...values) => host.log('debug', format(...values)),
+    info: (...values) => host.log('info', format(...values)),
+    warn: (...values) => host.log('warn', format(...values)),
+    error: (...values) => host.log('error', format(...values)),
   }
 }
 

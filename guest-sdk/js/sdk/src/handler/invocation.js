@@ -12,6 +12,10 @@ import { encodeReturned } from './returned.js'
 
 export class Invocation {
   #loop
+  /** Set by `stop`. @type {{ error: unknown } | undefined} */
+  #stopped
+  /** Undefined until it is needed, because most handlers have no steps. @type {Workflow | undefined} */
+  startedWorkflow
   /** What the handler has returned or thrown. @type {{ result: unknown } | { error: unknown } | undefined} */
   ending
 
@@ -21,8 +25,26 @@ export class Invocation {
    */
   constructor(host, loop) {
     this.#loop = loop
-    this.workflow = new Workflow(host, loop)
-    this.context = createContext(host, this.workflow)
+    this.host = host
+    this.context = createContext(this)
+  }
+
+  /** Starts the workflow if necessary. Code that outlives the handler gets one that has already ended. */
+  get workflow() {
+    if (this.startedWorkflow === undefined) {
+      this.startedWorkflow = new Workflow(this.host, this.#loop, this.ending !== undefined)
+      if (this.#stopped) this.startedWorkflow.stop(this.#stopped.error)
+    }
+    return this.startedWorkflow
+  }
+
+  /**
+   * Called when the attempt is over. Rejects all pending and later steps and waits, and `run`.
+   * @param {unknown} error
+   */
+  stop(error) {
+    this.#stopped ??= { error }
+    this.startedWorkflow?.stop(error)
   }
 
   /**
@@ -39,7 +61,8 @@ export class Invocation {
     } catch (error) {
       this.ending = { error }
     }
-    await this.workflow.end('result' in this.ending)
+    if (this.startedWorkflow !== undefined) await this.startedWorkflow.end('result' in this.ending)
+    if (this.#stopped) throw this.#stopped.error
     if ('error' in this.ending) throw this.ending.error
     return encodeResult(this.ending.result)
   }

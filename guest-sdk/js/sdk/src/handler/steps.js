@@ -7,7 +7,7 @@ import { strictPromise } from './strict-promise.js'
 
 /** @import { Duration } from '../values/duration.js' */
 /** @import { Workflow } from '../workflow/workflow.js' */
-/** @import { Context } from './types.js' */
+/** @import { Invocation } from './invocation.js' */
 
 /** A signal didn't arrive in time. Uncaught, it is fatal, because a retry would see the same timeout. */
 export class SignalTimeout extends Error {
@@ -29,34 +29,29 @@ export class SignalTimeout extends Error {
   }
 }
 
-/**
- * Returns the functions of a context that call `workflow`.
- * @param {Workflow} workflow
- * @returns {Pick<Context, 'step' | 'stepOnce' | 'patched' | 'sleep' | 'waitForSignal' | 'waitForJobs'>}
- */
-export function stepFunctions(workflow) {
-  return {
-    step: strict('step', (name, work, options) => workflow.step(name, work, options, false)),
-    stepOnce: strict('stepOnce', (name, work, options) => workflow.step(name, work, options, true)),
-    patched: strict('patched', (id) => workflow.patched(id)),
-    sleep: strict('sleep', (name, duration) =>
-      workflow.wait({ name, for_ms: milliseconds(duration) }, () => undefined),
-    ),
-    waitForSignal: strict('waitForSignal', (name, options) => waitForSignal(workflow, name, options)),
-    waitForJobs: strict('waitForJobs', (name, ids, options) => waitForJobs(workflow, name, ids, options)),
-  }
+/** Each entry creates a function of a context that calls the invocation's workflow. */
+export const STEP_FUNCTIONS = {
+  step: strict('step', (workflow, name, work, options) => workflow.step(name, work, options, false)),
+  stepOnce: strict('stepOnce', (workflow, name, work, options) => workflow.step(name, work, options, true)),
+  patched: strict('patched', (workflow, id) => workflow.patched(id)),
+  sleep: strict('sleep', (workflow, name, duration) =>
+    workflow.wait({ name, for_ms: milliseconds(duration) }, () => undefined),
+  ),
+  waitForSignal: strict('waitForSignal', waitForSignal),
+  waitForJobs: strict('waitForJobs', waitForJobs),
 }
 
 /**
  * @param {string} method
- * @param {(name: string, ...args: any[]) => Promise<any>} call
- * @returns {(name: string, ...args: any[]) => Promise<any>}
+ * @param {(workflow: Workflow, name: string, ...args: any[]) => Promise<any>} call
+ * @returns {(invocation: Invocation) => (name: string, ...args: any[]) => Promise<any>}
  */
 function strict(method, call) {
-  return (name, ...args) => {
-    const message = () => `\`${name}\` returns a promise: write \`await ctx.${method}(…)\`, in an \`async\` function`
-    return strictPromise(call(name, ...args), () => new Misuse(message()))
-  }
+  return (invocation) =>
+    (name, ...args) => {
+      const message = () => `\`${name}\` returns a promise: write \`await ctx.${method}(…)\`, in an \`async\` function`
+      return strictPromise(call(invocation.workflow, name, ...args), () => new Misuse(message()))
+    }
 }
 
 /**

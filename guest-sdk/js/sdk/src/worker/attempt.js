@@ -108,7 +108,7 @@ export class Attempt {
     if (!KEEP_DEADLINE.includes(reason)) this.deadline = Math.min(this.deadline, performance.now())
     const error = new JobCancelled(reason)
     if (reason === 'suspended') this.#invocation.workflow.suspend(error)
-    else this.#invocation.workflow.stop(error)
+    else this.#invocation.stop(error)
     this.#controller ??= new AbortController()
     this.#controller.abort(error)
     if (reason === 'suspended') this.#onSuspended(this)
@@ -162,7 +162,7 @@ export class Attempt {
       return failure(thrownAnswer(error))
     } finally {
       this.hasReturned = true
-      this.#invocation.workflow.stop(HANDLER_HAS_ENDED)
+      this.#invocation.stop(HANDLER_HAS_ENDED)
       // No timer can fire while a handler blocks the event loop.
       if (performance.now() >= this.deadline) this.cancel('timed_out')
     }
@@ -180,16 +180,16 @@ export class Attempt {
       return false
     }
     this.#logger.error(`${this.label} didn't await a promise that was rejected: ${inspect(reason)}`)
-    const { workflow } = this.#invocation
-    const step = workflow.currentFinishedStep()
+    const workflow = this.#invocation.startedWorkflow
+    const step = workflow?.currentFinishedStep()
     if (step !== undefined) this.abort(`${failedLate(step)}\n${inspect(reason)}`)
-    else if (!workflow.failCurrentTry(reason)) this.#rejection ??= notAwaited(reason)
+    else if (!workflow?.failCurrentTry(reason)) this.#rejection ??= notAwaited(reason)
     return true
   }
 
   /** @param {unknown} reason */
   #logLateRejection(reason) {
-    const step = this.#invocation.workflow.currentFinishedStep()
+    const step = this.#invocation.startedWorkflow?.currentFinishedStep()
     const remedy = step === undefined ? '' : `, and run it again with \`jobq retry ${this.#raw.id} --from ${step}\``
     this.#logger.error(
       `${this.label} may lack some of its work, because a promise that it didn't await was rejected after the ` +

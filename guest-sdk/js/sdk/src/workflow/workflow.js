@@ -37,8 +37,10 @@ export class Workflow {
   /**
    * @param {Host} host
    * @param {Loop} loop
+   * @param {boolean} hasEnded whether the handler has already returned or thrown
    */
-  constructor(host, loop) {
+  constructor(host, loop, hasEnded) {
+    this.#handler.hasEnded = hasEnded
     this.#host = host
     this.#loop = loop
     this.#scheduler = new Scheduler(host, loop, {

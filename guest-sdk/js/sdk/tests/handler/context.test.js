@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { inspect } from 'node:util'
+import { Invocation } from '../../src/handler/invocation.js'
 import { fake } from '../../src/testing.js'
+import { NodeLoop } from '../../src/workflow/node-loop.js'
 
 test('the attempt has its times, limits and environment', () => {
   const ctx = fake({ enqueuedAt: new Date(1000), timeoutMs: 5000, env: { TOKEN: 'abc' }, fuelLimit: undefined })
@@ -47,4 +50,31 @@ test('progress is bounded', () => {
     ctx.shown.map(([percent]) => percent),
     [0, 50, 100, 0],
   )
+})
+
+test('a context behaves like a plain object, although its members are created on demand', (t) => {
+  const contextOf = () => new Invocation({ job: { id: 'a', attempt: 2 }, details: () => ({}), signal() {} }).context
+  const { attempt, stepKey } = contextOf()
+  assert.deepEqual([attempt, stepKey('b')], [2, 'a:b'])
+  assert.equal({ ...contextOf() }.stepKey('b'), 'a:b')
+  assert.equal(Object.freeze(contextOf()).stepKey('b'), 'a:b')
+  assert.equal(Object.create(contextOf()).jobId, 'a')
+  assert.ok('sleep' in contextOf() && !('other' in contextOf()))
+  assert.throws(() => (contextOf().jobId = 'b'), TypeError)
+
+  const ctx = contextOf()
+  const { log } = ctx
+  t.mock.method(ctx, 'enqueue', () => 'mocked')
+  assert.deepEqual([ctx.enqueue(), ctx.log === log], ['mocked', true])
+  assert.match(inspect(contextOf()), /env: \[Getter\].*waitForJobs: \[Function/s)
+})
+
+test('a handler without steps starts no workflow, and a step that it leaves behind never runs', async () => {
+  const host = { job: {}, enqueue: () => 'id', reach() {} }
+  const invocation = new Invocation(host, new NodeLoop())
+  assert.equal(await invocation.run((_, ctx) => ctx.enqueue('mail'), '{}'), '"id"')
+  assert.equal(invocation.startedWorkflow, undefined)
+
+  invocation.stop(new Error('over'))
+  await assert.rejects(async () => await invocation.context.step('late', assert.fail), /over/)
 })
