@@ -18,8 +18,17 @@ function escapes() {
   assert.equal(new URLSearchParams('a=%E2+b').get('a'), '\ufffd b')
 }
 
-export function handle() {
+function parsesWithoutThrowing() {
+  assert.equal(URL.parse('relative'), null)
+  assert.equal(URL.parse('b', 'http://a').href, 'http://a/b')
+  assert.equal(URL.parse('http://a', undefined).href, 'http://a/')
+  assert.equal(URL.canParse('http://a', undefined), true)
+}
+
+export async function handle() {
   escapes()
+  parsesWithoutThrowing()
+  await assert.rejects(fetch(undefined), /Failed to parse URL/)
   const url = new URL('http://a:81/')
   for (const [property, value, expected] of CHANGES) {
     url[property] = value
