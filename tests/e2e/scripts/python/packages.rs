@@ -73,6 +73,12 @@ class Order:
 }
 
 #[test]
+fn a_message_id_has_a_valid_domain() {
+    let attempt = project("").python(&format!("import email.utils\n{}", returning("email.utils.make_msgid()")));
+    assert!(attempt.result().as_str().unwrap().ends_with("@localhost>"), "{attempt:?}");
+}
+
+#[test]
 fn another_package_is_refused_with_the_way_to_add_it() {
     let attempt = project("").python(&format!("import requests\n{}", returning("1")));
     assert!(attempt.load_error().contains("keep the script in jobs/"));

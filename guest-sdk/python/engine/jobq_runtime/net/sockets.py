@@ -213,9 +213,14 @@ def gethostbyname_ex(host) -> tuple[str, list[str], list[str]]:
     return host, [], addresses
 
 
+def gethostname() -> str:
+    """The C library's name for the machine is `(none)`, which isn't valid in a Message-ID."""
+    return "localhost"
+
+
 def gethostbyname(host) -> str:
     # smtplib looks up the machine's own name, which no grant covers.
-    return "127.0.0.1" if host == _socket.gethostname() else gethostbyname_ex(host)[2][0]
+    return "127.0.0.1" if host == gethostname() else gethostbyname_ex(host)[2][0]
 
 
 def gethostbyaddr(address):
@@ -234,5 +239,5 @@ def socket_address(family: int, host: str, port: int) -> tuple:
 def install() -> None:
     """Call this before `socket` is imported."""
     _socket.socket = _socket.SocketType = Socket
-    for function in (socketpair, getaddrinfo, gethostbyname, gethostbyname_ex, gethostbyaddr):
+    for function in (socketpair, getaddrinfo, gethostname, gethostbyname, gethostbyname_ex, gethostbyaddr):
         setattr(_socket, function.__name__, function)
