@@ -56,7 +56,8 @@ pub(super) struct Prepared {
 }
 
 impl Sandbox {
-    /// Returns the host's side of an attempt that starts at `start`.
+    /// Returns the host's side of an attempt that starts at `start`. It is boxed, because it is large, and each future that
+    /// passes it on would hold a copy.
     #[expect(clippy::too_many_arguments, reason = "they are those of `run`, its only caller")]
     pub(super) fn new_attempt(
         &self,
@@ -67,14 +68,14 @@ impl Sandbox {
         handle: Arc<AttemptHandle>,
         services: Services,
         start: Instant,
-    ) -> Attempt {
+    ) -> Box<Attempt> {
         let deadline = start + limits.timeout.min(MAX_TIMEOUT);
         let output = Arc::new(Output::new(plugin.kind(), limits, grants.secrets.clone(), handle));
         let network = Arc::clone(&self.network);
         let mut http = HttpGate::new(network, grants, limits, deadline, &call.job_type, Arc::clone(&output));
         http.continue_trace(call.trace_parent.as_deref());
         let started_at = SystemTime::now();
-        Attempt {
+        Box::new(Attempt {
             http,
             denials: Denials::new(grants, plugin.kind()),
             output,
@@ -92,7 +93,7 @@ impl Sandbox {
             ticks: self.ticker.subscribe(),
             halt: None,
             host_call: None,
-        }
+        })
     }
 
     /// Hands `attempt` to the `idle` instance, or else to a new store.
@@ -101,7 +102,7 @@ impl Sandbox {
         plugin: &Plugin,
         call: &mut Call,
         grants: &Grants,
-        attempt: Attempt,
+        attempt: Box<Attempt>,
         idle: Option<Instance>,
     ) -> Result<Prepared, GuestOutcome> {
         let mut wasi = wasi_builder(plugin.kind(), call, grants);
@@ -125,11 +126,11 @@ impl Sandbox {
         &self,
         plugin: &Plugin,
         grants: &Grants,
-        attempt: Attempt,
+        attempt: Box<Attempt>,
         mut wasi: WasiCtxBuilder,
         destination: Option<Destination>,
     ) -> Result<(Host, Option<StdoutFile>), GuestOutcome> {
-        let Attempt { output, limits, deadline, .. } = &attempt;
+        let Attempt { output, limits, deadline, .. } = &*attempt;
         let job_type = attempt.follow_ups.job_type();
         let stdio = CurrentOutput::new(Arc::clone(output));
         stdio.add_to(&mut wasi);

@@ -260,7 +260,7 @@ fn report(
     frames: &str,
 ) -> AttemptReport {
     let host = store.data();
-    let Attempt { limits, output, follow_ups, denials, http, .. } = &host.attempt;
+    let Attempt { limits, output, follow_ups, denials, http, .. } = &*host.attempt;
     let fuel = fuel_used(store, limits);
 
     let job_type = follow_ups.job_type();

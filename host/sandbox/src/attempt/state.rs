@@ -45,7 +45,7 @@ use crate::services::step_gate::StepGate;
 pub(crate) struct Host {
     /// This field is declared before `wasi` so that it is dropped first, which aborts uploads before their handles are
     /// dropped.
-    pub(crate) attempt: Attempt,
+    pub(crate) attempt: Box<Attempt>,
     /// The context and the handles of WASI 0.2 and 0.3, and the file descriptors of preview 1.
     wasi: WasiP1Ctx,
     http_ctx: WasiHttpCtx,
@@ -138,7 +138,7 @@ pub(crate) struct Times {
 
 impl Host {
     pub(crate) fn new(
-        attempt: Attempt,
+        attempt: Box<Attempt>,
         wasi: WasiP1Ctx,
         stdio: CurrentOutput,
         files: FileGate,
@@ -174,7 +174,7 @@ impl Host {
 
     /// Hands a warm instance to its next attempt, which has the same limits and grants. `wasi` has that attempt's
     /// environment variables.
-    pub(super) fn start_attempt(&mut self, attempt: Attempt, mut wasi: WasiCtxBuilder) {
+    pub(super) fn start_attempt(&mut self, attempt: Box<Attempt>, mut wasi: WasiCtxBuilder) {
         self.stdio.set(Arc::clone(&attempt.output));
         self.stdio.add_to(&mut wasi);
         std::mem::swap(self.wasi.ctx().ctx.cli(), wasi.build().cli());
@@ -182,7 +182,8 @@ impl Host {
         self.sockets.start_attempt(Arc::clone(&attempt.output));
         self.files.start_attempt();
         self.memory.start_attempt();
-        self.attempt = Attempt { is_warm: true, ..attempt };
+        self.attempt = attempt;
+        self.attempt.is_warm = true;
     }
 
     /// Records that the guest is in a host call that can wait, so that its profile and a timeout's error can name the
@@ -194,13 +195,13 @@ impl Host {
 
     /// Like [`in_call`](Self::in_call), for a call that passes its future to [`BlockingCall::run`].
     pub(crate) fn begin_call(&mut self, name: &'static str) -> BlockingCall {
-        let Attempt { output, deadline, .. } = &self.in_call(name).attempt;
+        let Attempt { output, deadline, .. } = &*self.in_call(name).attempt;
         BlockingCall { name: HostCall(name), output: Arc::clone(output), deadline: *deadline }
     }
 
     /// Returns what decides whether the attempt may begin another step.
     pub(crate) fn standing(&self) -> Standing {
-        let Attempt { limits, output, deadline, http, follow_ups, fuel_left, is_warm, .. } = &self.attempt;
+        let Attempt { limits, output, deadline, http, follow_ups, fuel_left, is_warm, .. } = &*self.attempt;
         let time_left = output.handle().postponed(*deadline).saturating_duration_since(Instant::now());
         let spent = Spent {
             fuel: limits.fuel.zip(*fuel_left).map_or(0.0, |(limit, left)| 1.0 - share(left, limit)),

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures_util::future::BoxFuture;
+use futures_util::stream::{self, BoxStream, SelectAll, StreamExt as _};
 use jobq_queue::{Claim, Claimed, Claims, JobType, LongPoll, StoreError};
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -25,13 +26,13 @@ use crate::state::wakeups::DispatcherMessage;
 pub(crate) struct Dispatcher {
     pool: Arc<PoolState>,
     options: watch::Receiver<Arc<WorkerOptions>>,
-    /// Notified when the set of handlers changes. It is subscribed before the handlers are first read, so that no
-    /// change is missed.
-    handlers: watch::Receiver<u64>,
+    /// Has an item when the options or the handlers change, when an operator pauses or resumes this daemon, and when
+    /// attempts begin or cease to wait for room. Each is subscribed before it is first read, so that no change is missed.
+    ///
+    /// The loop turns for every job, and a merged stream doesn't register with each source again at every turn.
+    capacity_changes: SelectAll<BoxStream<'static, ()>>,
     /// Notified when the set of active deployed types changes.
     deployed: watch::Receiver<()>,
-    /// Notified when an operator pauses or resumes this daemon.
-    is_paused: watch::Receiver<bool>,
     machine: Dispatch,
     long_poll: Option<LongPoll>,
     /// The claim or long poll that is in flight. The loop polls it, because a task would wake another thread.
@@ -54,19 +55,22 @@ struct ClaimResponse {
 }
 
 impl Dispatcher {
-    pub(crate) fn new(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) -> Self {
+    pub(crate) fn new(pool: Arc<PoolState>, options: watch::Receiver<Arc<WorkerOptions>>) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        let handlers = pool.handlers.changes();
+        let capacity_changes = stream::select_all([
+            changes(options.clone()),
+            changes(pool.handlers.changes()),
+            changes(pool.lifecycle.watch_paused()),
+            changes(pool.attempts.waiting_for_room.subscribe()),
+        ]);
         let deployed = pool.deployed.changes();
-        let is_paused = pool.lifecycle.watch_paused();
-        let capacity = capacity(&pool, &options.borrow_and_update(), &[]);
+        let capacity = capacity(&pool, &options.borrow(), &[]);
         let machine = Dispatch::new(pool.worker.clone(), capacity, cores, Instant::now());
         Self {
             pool,
             options,
-            handlers,
+            capacity_changes,
             deployed,
-            is_paused,
             machine,
             long_poll: None,
             claiming: None,
@@ -95,7 +99,6 @@ impl Dispatcher {
         // The limits must be in the queue before the first claim, which could otherwise exceed them.
         stopping.run_until_cancelled(pool.shared.first_written()).await;
 
-        let mut waiting_for_room = pool.attempts.waiting_for_room.subscribe();
         let mut written = pool.shared.written.subscribe();
         let tenants = pool.job_types.load().tenants.clone();
         let mut tenant_changes = tenants.changes();
@@ -114,11 +117,8 @@ impl Dispatcher {
                     }
                 }
                 () = pool.wakeups.dispatcher_woken() => self.machine.take(Event::Changed, Instant::now()),
-                Ok(()) = self.handlers.changed() => self.take_capacity(),
+                Some(()) = self.capacity_changes.next() => self.take_capacity(),
                 Ok(()) = self.deployed.changed() => self.take_capacity(),
-                Ok(()) = self.options.changed() => self.take_capacity(),
-                Ok(()) = self.is_paused.changed() => self.take_capacity(),
-                Ok(()) = waiting_for_room.changed() => self.take_capacity(),
                 Ok(()) = written.changed(), if self.is_awaiting_limits => self.take_capacity(),
                 Ok(()) = tenant_changes.changed() => {
                     self.machine.retain_tenants(|name| tenants.get(name.as_str()).is_some());
@@ -166,7 +166,7 @@ impl Dispatcher {
     }
 
     fn take_capacity(&mut self) {
-        let options = self.options.borrow_and_update().clone();
+        let options = self.options.borrow().clone();
         let mut local = local_types(&self.pool, &options);
         let all = local.len();
         local.retain(|job_type| self.pool.shared.has_stored_limits(&options, job_type));
@@ -268,6 +268,11 @@ impl Dispatcher {
         self.perform(Action::Unclaim(vec![job.lease]));
         self.act();
     }
+}
+
+/// Returns a stream that has an item whenever the value has changed.
+fn changes<T: Send + Sync + 'static>(receiver: watch::Receiver<T>) -> BoxStream<'static, ()> {
+    stream::unfold(receiver, async |mut receiver| Some((receiver.changed().await.ok()?, receiver))).boxed()
 }
 
 async fn response(claiming: &mut Option<BoxFuture<'static, ClaimResponse>>) -> ClaimResponse {

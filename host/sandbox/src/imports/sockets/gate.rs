@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use arc_swap::ArcSwap;
 use bytesize::ByteSize;
+use parking_lot::Mutex;
 use wasmtime_wasi::p2::bindings::sockets::network::ErrorCode;
 
 use super::policy::TcpPolicy;
@@ -36,7 +36,7 @@ pub(crate) struct SocketGate {
 /// The state that an instance's connections and lookups share while they run.
 pub(super) struct Shared {
     pub(super) network: Arc<Network>,
-    warnings: ArcSwap<Warnings>,
+    warnings: Mutex<Arc<Warnings>>,
     max_transfer: usize,
     transferred: AtomicUsize,
     /// The estimated host memory of the certificate authorities that the guest has supplied for open connections.
@@ -53,7 +53,7 @@ impl SocketGate {
     ) -> Self {
         let shared = Shared {
             network,
-            warnings: ArcSwap::from_pointee(Warnings::new(output)),
+            warnings: Mutex::new(Arc::new(Warnings::new(output))),
             max_transfer: limits.max_transfer,
             transferred: AtomicUsize::new(0),
             roots_bytes: AtomicUsize::new(0),
@@ -66,7 +66,7 @@ impl SocketGate {
     pub(crate) fn start_attempt(&mut self, output: Arc<Output>) {
         self.opened = 0;
         self.shared.transferred.store(0, Ordering::Relaxed);
-        self.shared.warnings.store(Arc::new(Warnings::new(output)));
+        *self.shared.warnings.lock() = Arc::new(Warnings::new(output));
     }
 
     /// Returns the share of its connections that the attempt has started.
@@ -129,7 +129,7 @@ impl SocketGate {
 impl Shared {
     /// Returns the warnings of the current attempt.
     pub(super) fn warnings(&self) -> Arc<Warnings> {
-        self.warnings.load_full()
+        Arc::clone(&self.warnings.lock())
     }
 
     /// Counts bytes that were received or are about to be sent. Returns `false` once the total exceeds `max_transfer`.
