@@ -46,7 +46,7 @@ const OPTIONS = {
  * @param options.plugins further esbuild plugins, which run first
  */
 export async function bundle(root, { name, source }, { locales, warn, plugins = [] }) {
-  const limitations = []
+  const addons = []
   const contents = `${localeImports(locales)}\nexport { handle } from ${JSON.stringify(`./${source}`)}`
   const result = await build({
     ...OPTIONS,
@@ -61,12 +61,12 @@ export async function bundle(root, { name, source }, { locales, warn, plugins = 
       'import.meta.dirname': JSON.stringify(DIRNAME),
       'import.meta.url': JSON.stringify(`file://${DIRNAME}/${name}.js`),
     },
-    plugins: [...plugins, localeData(locales), importRules(root, limitations)],
+    plugins: [...plugins, localeData(locales), importRules(root, addons)],
   }).catch((error) => explainFailure(error, source))
 
   await print(result.warnings, 'warning')
   const { inputs } = result.metafile.outputs['bundle.js']
-  const used = limitations.filter(({ importer }) => inputs[importer]?.bytesInOutput > 0)
+  const used = addons.filter(({ importer }) => inputs[importer]?.bytesInOutput > 0)
   for (const message of used.map(({ message }) => message).sort()) warn(message)
 
   const output = (suffix) => result.outputFiles.find(({ path }) => path.endsWith(suffix)).text

@@ -18,12 +18,12 @@ const PROBE = Symbol('probe')
 
 const refusal = (text) => ({ errors: [{ text }] })
 
-/** An esbuild plugin. It adds to `limitations` an `importer` and a `message` for each import that fails when used. */
-export function importRules(root, limitations) {
-  function limit({ importer }, what) {
+/** An esbuild plugin. It adds to `addons` an `importer` and a `message` for each file that loads a native addon. */
+export function importRules(root, addons) {
+  function noteAddon({ importer }) {
     const file = relative(root, importer)
-    const problem = `${packageOf(file) ?? file} ${what}, which is not available in the sandbox`
-    limitations.push({ importer: file, message: `${problem}; code that uses it fails. ${OUTSIDE}` })
+    const problem = `${packageOf(file) ?? file} loads a native addon, which is not available in the sandbox`
+    addons.push({ importer: file, message: `${problem}; code that uses it fails. ${OUTSIDE}` })
   }
 
   const isInDependency = ({ importer }) => packageOf(relative(root, importer)) !== undefined
@@ -34,8 +34,8 @@ export function importRules(root, limitations) {
     if (NODE_MODULES.includes(name) || request.namespace === LACKING) return { path, external: true }
     if (!isInDependency(request)) return refusal(`${path} is not available in the sandbox. ${OUTSIDE}`)
 
-    // A dependency may never use the module. The engine refuses to import it, but `require` returns a placeholder.
-    limit(request, `imports ${path}`)
+    // Most dependencies use such a module only for an optional feature, so there is no warning. The engine refuses to
+    // import it, but `require` returns a placeholder, which names the problem and the remedy if it is ever called.
     return { path, namespace: LACKING, sideEffects: false }
   }
 
@@ -45,7 +45,7 @@ export function importRules(root, limitations) {
     const found = await esbuild.resolve(path, { importer, kind, resolveDir, pluginData: PROBE })
     const isAddon = found.path.endsWith('.node')
     const isMissing = found.errors.length > 0
-    if (isAddon || ADDON_LOADERS.includes(path)) limit(request, 'loads a native addon')
+    if (isAddon || ADDON_LOADERS.includes(path)) noteAddon(request)
     if (isAddon || (isMissing && isInDependency(request))) return { path, external: true }
     return undefined
   }

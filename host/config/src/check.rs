@@ -159,7 +159,8 @@ impl Reader<'_> {
         note_unused_limits(&worker, self.findings);
         note_network_grants(&worker.job_types, proxy.is_some(), &server, self.findings);
 
-        let plugins = PluginOptions { dir, cache, types: jobs.sources, prefixes: jobs.prefixes, metering };
+        let external = worker.job_types.external().map(ToString::to_string).collect();
+        let plugins = PluginOptions { dir, cache, types: jobs.sources, external, prefixes: jobs.prefixes, metering };
         Settings {
             file: None,
             variables: variables.clone(),

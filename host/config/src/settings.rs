@@ -184,6 +184,7 @@ impl Settings {
             worker.schedules = None;
             worker.hooks.clear();
             plugins.types.clear();
+            plugins.external.clear();
             plugins.prefixes.clear();
             plugins.cache.disk_reserve = jobq_sandbox::DiskReserve::default();
             (worker, (plugins, settings.max_loaded, settings.compile_limits.clone(), settings.wasm_extensions))

@@ -1,6 +1,10 @@
 //! Compares valid settings with the files that they refer to. A daemon logs these findings, and `jobq check` reports
 //! them.
 
+use std::fs::File;
+use std::io::Read as _;
+use std::path::Path;
+
 use jobq_config::{Settings, suggest};
 use jobq_sandbox::plugins::{NotServed, PluginTypes, files_named_after};
 use jobq_sandbox::table_of;
@@ -9,6 +13,9 @@ use jobq_worker::ServedTypes;
 /// The remedy for a type without a working plugin.
 pub const HELP_WITH_PLUGIN: &str = "put a working .js, .ts, .py or .wasm file in the plugin directory, run `jobq plugin build` if the \
      handler is in jobs/, or remove the type from the settings";
+
+/// How a JavaScript bundle begins. `guest-sdk/js/bundler/plugin-dir.js` writes this.
+const JAVASCRIPT_MARKER: &[u8] = b"// Bundled by jobq from ";
 
 /// A type that the settings need and that nothing serves.
 pub struct Unserved<'a> {
@@ -54,16 +61,30 @@ pub fn unserved<'a>(settings: &'a Settings, types: &PluginTypes) -> Vec<Unserved
     unserved
 }
 
-/// Returns the external types that also have a plugin file, each with a message.
+/// Returns the external types that also have a plugin file, each with a message. A bundle doesn't count, because the
+/// next build deletes it.
 pub fn unused_plugins(settings: &Settings) -> Vec<(&str, String)> {
     let mut unused = Vec::new();
     for name in settings.worker.job_types.external() {
         let table = table_of(name.as_str());
-        for file in files_named_after(name.as_str()).filter(|file| settings.plugins.dir.join(file).is_file()) {
-            unused.push((name.as_str(), format!("`{file}` serves nothing: {table} has `handler = \"external\"`")));
+        for file in files_named_after(name.as_str()) {
+            let path = settings.plugins.dir.join(&file);
+            if path.is_file() && !is_bundle(&path) {
+                unused.push((name.as_str(), format!("`{file}` serves nothing: {table} has `handler = \"external\"`")));
+            }
         }
     }
     unused
+}
+
+/// Returns whether `file` exists, and is a script that a bundler has written.
+pub fn is_bundle(file: &Path) -> bool {
+    if file.extension().is_some_and(|extension| extension == "pyz") {
+        return file.is_file();
+    }
+    let mut start = [0; JAVASCRIPT_MARKER.len()];
+    let is_read = File::open(file).and_then(|mut file| file.read_exact(&mut start)).is_ok();
+    is_read && start == JAVASCRIPT_MARKER
 }
 
 /// Returns the job type and a message for each granted directory that doesn't exist. Every attempt of such a type

@@ -148,6 +148,20 @@ fn check_says_that_the_grants_are_not_enforced() {
 }
 
 #[test]
+fn no_warning_is_about_a_bundle_that_a_build_deletes() {
+    let project = application(SETTINGS);
+    project.plugin("echo", "echo");
+    fs::write(project.path("plugins/report.js"), "// Bundled by jobq from jobs/report.js. Do not edit.\n").unwrap();
+    let mut daemon = start(&project, "run");
+    daemon.await_line("jobq is running");
+    assert_eq!(project.jobq(&["plugin", "build"]).code, 0);
+    fs::remove_file(project.path("plugins/echo.wasm")).unwrap();
+    daemon.await_line("plugin `echo.wasm` was removed, so the jobs of `echo` will wait");
+    let log = daemon.log();
+    assert!(!log.contains("serves nothing") && !log.contains("`report.js` was removed"), "{log}");
+}
+
+#[test]
 fn a_build_skips_the_handler_deletes_its_bundle_and_declares_its_type() {
     let project = application(&format!("{SETTINGS}[jobs.'acme.*']\n[jobs.'*']\n[jobs.typed]\nhandler = 'external'"));
     fs::write(project.path("jobs/typed.ts"), "").unwrap();

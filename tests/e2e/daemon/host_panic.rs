@@ -2,7 +2,7 @@
 //!
 //! The pool runs in this process, so that the test can give it a service that panics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -80,6 +80,7 @@ async fn a_panic_in_a_host_function_is_a_trap_and_frees_the_slot() {
     );
     let plugins = PluginOptions {
         dir: project.path("plugins"),
+        external: BTreeSet::new(),
         prefixes: BTreeMap::new(),
         cache: shared_cache(),
         types: BTreeMap::new(),

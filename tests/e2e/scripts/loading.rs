@@ -56,11 +56,9 @@ fn top_level_randomness_and_time_differ_between_attempts() {
     for (name, expression) in sources {
         project.script(&format!("{name}.js"), &format!("const value = {expression}\n{}", returning("value")));
     }
-    let mut daemon = project.daemon();
+    let _daemon = project.daemon();
     for (name, _) in sources {
         assert_ne!(project.job_result(name), project.job_result(name), "{name}");
-        let note = daemon.await_any_line(&format!("plugin `{name}.js`: top-level code"));
-        assert!(note.ends_with("runs in every attempt, unless its type has `reuse = true`"), "{note}");
     }
     let report = project.jobq(&["plugin", "inspect", "plugins/now.js"]).stdout;
     assert!(report.contains("handler, a script") && report.contains("runs in every attempt"), "{report}");

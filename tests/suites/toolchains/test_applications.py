@@ -51,10 +51,27 @@ class TestImports:
         app.add_package("@scope/shell", {"index.js": source}, type="module")
         imported = "import { run } from '@scope/shell'; export const handle = () =>"
         app.write({"jobs/idle.js": f"{imported} typeof run", "jobs/uses.js": f"{imported} run()"})
-        [warning] = warnings(app.build())
-        assert "@scope/shell imports node:child_process" in warning
+        assert warnings(app.build()) == []
         assert app.result("idle") == "function"
-        assert "child_process" in app.attempt("uses")["error"]
+        error = app.attempt("uses")["error"]
+        assert "child_process" in error and 'handler = "external"' in error
+
+    def test_a_plain_error_of_a_package_offers_a_worker(self, app):
+        source = "export const probe = () => { throw new Error('no browser') }\nexport const check = () => { throw new TypeError('no') }"
+        app.add_package("browser", {"index.js": source}, type="module")
+        imported = "import { check, probe } from 'browser'; export const handle = () =>"
+        app.write({"jobs/probe.js": f"{imported} probe()", "jobs/check.js": f"{imported} check()"})
+        app.write({"jobs/own.js": "export function handle() { throw new Error('no') }"})
+        app.build()
+        assert ['handler = "external"' in app.attempt(name)["error"] for name in ("probe", "check", "own")] == [True, False, False]
+
+    def test_a_note_about_top_level_code_names_only_lines_of_the_application(self, app):
+        app.add_package("eager", {"index.js": "export const id = Math.random()"}, type="module")
+        app.add_package("lazy", {"index.js": "export const newId = () => Math.random()"}, type="module")
+        app.write({"jobs/a.js": "import { id } from 'eager'\nexport const handle = () => id"})
+        app.write({"jobs/b.js": "import { newId } from 'lazy'\nconst id = newId()\nexport const handle = () => id"})
+        [of_a, of_b] = [line for line in app.build().stderr.splitlines() if "top-level code" in line]
+        assert "while it imports a package, so" in of_a and "at jobs/b.js:2, so" in of_b
 
     def test_addons_and_optional_packages_fail_when_used(self, app):
         source = "exports.addon = () => require('./fast.node'); exports.optional = () => require('not-installed')"

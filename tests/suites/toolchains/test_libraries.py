@@ -171,7 +171,7 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path,
 
     attempts, stderr = run_in_sandbox(2 if reuse or "differs" in expected else 1)
     if path.startswith("python/"):
-        assert_keeps_its_snapshot(stderr, SPECS[path].get("note"))
+        assert_keeps_its_snapshot(stderr, None if reuse else SPECS[path].get("note"))
     for attempt in attempts:
         assert_log_and_outcome(attempt, expected)
         if "error" in expected and isinstance(project, Application):

@@ -340,7 +340,7 @@ class TestSnapshot:
         assert "`reuse = true`" in app.build().stderr
         app.write({"jobq.toml": "[defaults]\nreuse = true"})
         notes = app.build().stderr
-        assert "runs once per instance" in notes and "`reuse" not in notes
+        assert "top-level code" not in notes and "`reuse" not in notes
 
     def test_a_changed_local_package_is_installed_again(self, app):
         app.write({"jobs/a.py": "import local\n" + returning("local.VALUE")})

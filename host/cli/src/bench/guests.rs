@@ -1,6 +1,6 @@
 //! Loads a benchmark's plugin as the daemon does, and measures the sandbox without a queue.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -55,7 +55,8 @@ impl Guests {
 
         let type_options = TypeOptions { variables, ..TypeOptions::new(metering) };
         let types = BTreeMap::from([(workload.job_type.to_string(), type_options)]);
-        let options = PluginOptions { dir, prefixes: BTreeMap::new(), cache, types, metering };
+        let options =
+            PluginOptions { dir, external: BTreeSet::new(), prefixes: BTreeMap::new(), cache, types, metering };
         let registry = Registry::start(options, sandbox.clone(), Compiler::in_process())?;
 
         let guests = Self { sandbox, registry, slots };

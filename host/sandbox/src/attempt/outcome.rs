@@ -110,6 +110,14 @@ impl GuestOutcome {
         }
     }
 
+    /// Like [`offer_worker`](Self::offer_worker), for an author who is trying out a script. This also offers the remedy
+    /// for an error that may be a package's own report of something missing.
+    pub fn offer_worker_to_author(&mut self, job_type: &str) {
+        if let Self::Failed { message, .. } | Self::Fatal(message) = self {
+            crate::script::unavailable::offer_worker_to_author(message, job_type);
+        }
+    }
+
     /// Returns whether the handler reported an error that retrying can't fix.
     pub fn is_fatal(&self) -> bool {
         matches!(self, Self::Fatal(_))

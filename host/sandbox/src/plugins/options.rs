@@ -1,6 +1,6 @@
 //! The settings of the plugin registry.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::cache::CacheOptions;
@@ -16,6 +16,8 @@ pub struct PluginOptions {
     pub cache: CacheOptions,
     /// The types that the settings name.
     pub types: BTreeMap<String, TypeOptions>,
+    /// The types that workers serve, and that therefore need no file.
+    pub external: BTreeSet<String>,
     /// The options of the other types whose names start with a prefix. The longest prefix applies.
     pub prefixes: BTreeMap<String, TypeOptions>,
     /// The engine for types that the settings don't name.

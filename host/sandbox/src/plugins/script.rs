@@ -12,7 +12,7 @@ use super::names::stem;
 use super::version::Version;
 use crate::script::engine::ScriptEngine;
 use crate::script::load::ScriptFile;
-use crate::script::unavailable::offer_worker;
+use crate::script::unavailable::offer_worker_to_author;
 use crate::{ExportError, Language, LoadOptions, Sandbox, ScriptError};
 
 /// The target of the log message which says that an engine is being compiled or unpacked.
@@ -57,7 +57,7 @@ impl ScriptLoader<'_> {
         if !self.is_upload
             && let Err(ScriptError::Invalid(message)) = &mut loaded
         {
-            offer_worker(message, stem(name).unwrap_or(name));
+            offer_worker_to_author(message, stem(name).unwrap_or(name));
         }
         Ok(Version::new(Sha256::digest(source).into(), self.options.clone(), loaded?))
     }

@@ -168,6 +168,7 @@ mod tests {
         };
         PluginTypes::read(&PluginOptions {
             dir: dir.path().to_owned(),
+            external: BTreeSet::new(),
             prefixes: BTreeMap::new(),
             cache: crate::plugins::CacheOptions::new(dir.path().join("cache"), None),
             types: types.iter().map(|(name, file)| ((*name).to_owned(), source(file))).collect(),

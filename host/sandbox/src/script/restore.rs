@@ -38,7 +38,7 @@ pub(super) struct Image {
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Note {
     /// The start of a sentence, which names the cause and its place, and ends with the code that has to run.
-    pub(crate) subject: String,
+    pub(super) subject: String,
     /// A rough estimate of the time that this code takes in each instance, as far as a load can run it.
     pub cost: Duration,
 }

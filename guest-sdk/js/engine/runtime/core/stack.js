@@ -26,13 +26,17 @@ export function currentFrames() {
   return formatFrames(currentSites()).slice(0, REPORTED_FRAMES).join('\n')
 }
 
-/** Returns the `file:line` of the running code, and the line and column of the outermost call that led there. */
+/**
+ * Describes where top-level code is running, and returns that with the line and column of the outermost call. The
+ * description skips the lines of packages, which the script's author can't change.
+ */
 export function currentPlace() {
   const sites = currentSites().filter(isInScript)
-  const place = sites.map(locate).find((found) => found !== undefined)
-  if (place === undefined) return undefined
+  const places = sites.map(locate).filter((place) => place !== undefined)
+  if (places.length === 0) return undefined
+  const own = places.find((place) => !place.includes('node_modules/'))
   const outermost = sites.at(-1)
-  return [place, outermost.getLineNumber(), outermost.getColumnNumber()]
+  return [own === undefined ? 'while it imports a package' : `at ${own}`, outermost.getLineNumber(), outermost.getColumnNumber()]
 }
 
 const isInScript = (site) => site.getFileName() === scriptName

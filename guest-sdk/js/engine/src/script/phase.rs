@@ -63,7 +63,7 @@ pub(crate) fn record_effect(what: &str) {
     let ctx = runtime::ctx();
     match runtime::call::<_, Option<List<(String, u32, u32)>>>(&ctx, "currentPlace", ()) {
         Ok(Some(List((place, line, column)))) => {
-            let description = format!("{what} at {place}");
+            let description = format!("{what} {place}");
             FIRST_EFFECT.set(Some(Effect { description, plan: pause::plan(line, column) }));
         }
         Ok(None) => {}

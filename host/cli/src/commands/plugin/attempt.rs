@@ -183,7 +183,7 @@ impl Setup<'_> {
         if let Some((profiler, mut file)) = handle.profiler().zip(profile) {
             profiler.finish(&mut file).and_then(|()| file.flush()).context("cannot write the profile")?;
         }
-        report.outcome.offer_worker(self.job_type.as_str());
+        report.outcome.offer_worker_to_author(self.job_type.as_str());
 
         if let GuestOutcome::HostShortage(reason) = report.outcome {
             return Err(Failure::new(Code::TryLater, reason).into());

@@ -174,9 +174,12 @@ fn publish(built: &mut Built, plugin: &PluginFile, sandbox: &Sandbox, cache: &Ca
         print_stderr(format!("warning: {}: {warning}", built.file.display()));
     }
     let Some(note) = note else { return Ok(false) };
-    let is_reused = plugin.type_options.reuse;
-    print_stderr(format!("note: {}: {}{}", built.file.display(), note.text(is_reused), cost_clause(note.cost)));
-    Ok(!is_reused)
+    // Code that runs once per instance leaves the user nothing to do.
+    if plugin.type_options.reuse {
+        return Ok(false);
+    }
+    print_stderr(format!("note: {}: {}{}", built.file.display(), note.text(false), cost_clause(note.cost)));
+    Ok(true)
 }
 
 /// Checks that a file still exports the functions that its other job types call.

@@ -153,8 +153,10 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         [] => file.load_failure(&error),
         _ => file.load_failure(&error).hint("to try one of them, add `--export FUNCTION`"),
     })?;
-    if let Some(note) = version.plugin().note() {
-        print_stderr(format!("note: {}", note.text(file.type_options.reuse)));
+    if let Some(note) = version.plugin().note()
+        && !file.type_options.reuse
+    {
+        print_stderr(format!("note: {}", note.text(false)));
     }
     if let Some(warning) = version.plugin().warning() {
         print_stderr(format!("warning: {warning}"));

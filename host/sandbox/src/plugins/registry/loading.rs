@@ -93,9 +93,11 @@ impl RegistryThread {
             types.insert(name, TypeSource { source, previous, approval });
         }
 
-        let ended = std::mem::replace(&mut self.types, types).into_values().map(|wanted| wanted.source.file);
-        for file in ended.filter(|file| !self.files.contains_key(file)) {
-            tracing::warn!("plugin `{file}` was removed: unless its type is now external, its jobs will wait");
+        let ended = std::mem::replace(&mut self.types, types);
+        for (name, TypeSource { source: Source { file, .. }, .. }) in ended {
+            if !self.files.contains_key(&file) && !self.options.external.contains(&name) {
+                tracing::warn!("plugin `{file}` was removed, so the jobs of `{name}` will wait");
+            }
         }
     }
 
@@ -188,12 +190,6 @@ impl RegistryThread {
                 unit.set(State::Serving);
             }
             Ok(version) => {
-                let known = unit.version.as_ref().and_then(|old| old.plugin().note());
-                if let Some(note) = version.plugin().note()
-                    && known.is_none_or(|known| known.subject != note.subject)
-                {
-                    tracing::info!("plugin `{name}`: {}, unless its type has `reuse = true`", note.text(false));
-                }
                 if let Some(warning) = version.plugin().warning() {
                     tracing::warn!("plugin `{name}`: {warning}");
                 }

@@ -1,17 +1,15 @@
 //! Distinguishes built plugins from the user's own files, and keeps the built ones out of Git.
 
 use std::collections::BTreeSet;
-use std::fs::{self, File};
-use std::io::{self, Read as _};
+use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
 
+use jobq_daemon::preflight::is_bundle;
 use sha2::{Digest as _, Sha256};
 
 /// The directory of jobq's own files, in the plugin directory.
 pub(super) const STAGING_DIR: &str = ".staged";
-
-/// How a JavaScript bundle begins. `guest-sdk/js/bundler/plugin-dir.js` writes this.
-const JAVASCRIPT_MARKER: &[u8] = b"// Bundled by jobq from ";
 
 /// The line that starts jobq's part of `.gitignore`.
 const HEADER: &str = "# jobq builds these files, and rewrites this list.\n";
@@ -24,17 +22,7 @@ pub(super) fn staging_path(file: &Path, suffix: &str) -> PathBuf {
 
 /// Whether `file` exists and was written by a build, as opposed to by hand.
 pub(crate) fn is_built(file: &Path) -> bool {
-    match file.extension().and_then(|extension| extension.to_str()) {
-        Some("pyz") => file.is_file(),
-        Some("wasm") => is_recorded(file),
-        _ => has_javascript_marker(file),
-    }
-}
-
-fn has_javascript_marker(file: &Path) -> bool {
-    let mut start = [0; JAVASCRIPT_MARKER.len()];
-    let is_read = File::open(file).and_then(|mut file| file.read_exact(&mut start)).is_ok();
-    is_read && start == JAVASCRIPT_MARKER
+    if file.extension().is_some_and(|extension| extension == "wasm") { is_recorded(file) } else { is_bundle(file) }
 }
 
 /// A component has no marker, because it is often handed to another project, where it is an ordinary file. Instead, the

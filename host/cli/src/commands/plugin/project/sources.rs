@@ -21,8 +21,8 @@ const CACHE_TAG: &str = "CACHEDIR.TAG";
 /// The list of the modules in Go's `vendor/`. It changes whenever they do, so it stands for their many files.
 const VENDOR_LIST: &str = "modules.txt";
 
-/// Build output, editors' backups and logs.
-const IGNORED_SUFFIXES: [&str; 4] = [".wasm", "~", "#", ".log"];
+/// Build output, editors' backups, and what running programs write.
+const IGNORED_SUFFIXES: [&str; 5] = [".wasm", "~", "#", ".log", ".pid"];
 
 /// The extensions of SQLite databases, which a daemon or the application writes while it runs.
 const DATABASE_EXTENSIONS: [&str; 3] = [".db", ".sqlite", ".sqlite3"];
@@ -147,8 +147,9 @@ mod tests {
             ["handler.py", "templates/mail.html", "src/build/mod.rs", "src/target/mod.rs", "vendor/modules.txt"];
         let others =
             ["x.wasm", "build/x.o", "node_modules/x/x.js", ".handler.py.swp", "outbox/1.eml", "a/target/CACHEDIR.TAG"];
-        let databases = ["jobq.db-wal", "jobq.db-jobq-jobs-host.example-1-0a", "db.sqlite3", "db.sqlite3-journal"];
-        for name in sources.iter().chain(&others).chain(&databases) {
+        let written_while_running =
+            ["web.pid", "jobq.db-wal", "jobq.db-jobq-jobs-host.example-1-0a", "db.sqlite3", "db.sqlite3-journal"];
+        for name in sources.iter().chain(&others).chain(&written_while_running) {
             let before = scan();
             let path = dir.path().join(name);
             let expected = if sources.contains(name) { Some(path.as_path()) } else { None };
