@@ -1,4 +1,4 @@
-"""Counts the instructions and the system calls per no-op job, and fails if either has risen above its baseline."""
+"""Counts what a job costs, in units that don't depend on speed, and fails if a count has risen above its baseline."""
 
 import argparse
 import json
@@ -6,14 +6,19 @@ import os
 import platform
 import sys
 
-from harness.counts import instructions, system_calls
+from harness.counts import fuel, instructions, log_frames, system_calls
 from harness.install import REPO
 from harness.services.daemon import isolate_environment
 
 BASELINES = REPO / "tools/bench/counts.json"
 
 # The function that takes each count, and by how much the count may exceed its baseline.
-COUNTS = {"instructions": (instructions.per_job, 0.05), "system calls": (system_calls.per_job, 0.10)}
+COUNTS = {
+    "instructions": (instructions.per_job, 0.05),
+    "system calls": (system_calls.per_job, 0.10),
+    "log frames": (log_frames.per_job, 0.05),
+    "units of fuel": (fuel.per_job, 0.05),
+}
 
 
 def main() -> None:
@@ -51,7 +56,10 @@ def compare(counts: dict[str, float], baseline: dict[str, float]) -> None:
         if change < -tolerance:
             print("warning: the baseline is high enough to hide a rise; lower it with `tools/bench/run counts --update`")
     if has_risen:
-        sys.exit("error: jobs have become more expensive; to accept that, run `tools/bench/run counts --update`")
+        sys.exit(
+            "error: jobs have become more expensive; to accept that, run `tools/bench/run counts --update`, "
+            "and give the reason in the commit message"
+        )
 
 
 if __name__ == "__main__":

@@ -1,17 +1,16 @@
 """Counts a daemon's system calls per no-op job that is enqueued over HTTP after the previous one has completed."""
 
-import http.client
 import re
 import signal
 import sqlite3
 import subprocess
 import tempfile
 import time
-import uuid
 from collections import Counter
 from contextlib import closing
 from pathlib import Path
 
+from harness.counts.client import enqueue_each
 from harness.processes import Failure, background, log
 from harness.services import daemon
 
@@ -39,16 +38,9 @@ def per_job() -> float:
 
 
 def _run_jobs(server: daemon.Daemon, database: sqlite3.Connection, jobs: int) -> None:
-    with closing(http.client.HTTPConnection(server.url.removeprefix("http://"))) as connection:
-        for _ in range(jobs):
-            headers = {"Content-Type": "application/json", "Idempotency-Key": str(uuid.uuid4())}
-            connection.request("POST", "/v1/jobs", b'{"type":"bench"}', headers)
-            response = connection.getresponse()
-            body = response.read()
-            if response.status != 201:
-                raise Failure(f"the daemon responded with {response.status}: {body}")
-            while database.execute("SELECT completed_at FROM jobs ORDER BY seq DESC LIMIT 1").fetchall() == [(None,)]:
-                time.sleep(0.001)
+    for _ in enqueue_each(server, jobs):
+        while database.execute("SELECT completed_at FROM jobs ORDER BY seq DESC LIMIT 1").fetchall() == [(None,)]:
+            time.sleep(0.001)
 
 
 def _parse(summary: str) -> Counter:
