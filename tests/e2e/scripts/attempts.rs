@@ -22,6 +22,17 @@ fn a_payload_may_be_any_json_value() {
 }
 
 #[test]
+fn the_context_can_be_printed_spread_and_destructured() {
+    let source = "import { inspect } from 'node:util'
+        export function handle(_, ctx) {
+          const printed = inspect(ctx)
+          const { attempt, step } = { ...ctx }
+          return step('a', () => [printed.startsWith('{\\n  jobId: [Getter],'), attempt])
+        }";
+    assert_eq!(run(source, "{}").result(), json!([true, 1]));
+}
+
+#[test]
 fn a_script_imports_the_sdk() {
     let attempt = run("import { fatal } from 'jobq-sdk'\nexport function handle() { throw fatal('no address') }", "{}");
     assert!(attempt.error("failed").contains("no address"), "{attempt:?}");

@@ -5,6 +5,8 @@
 
 import { inspect } from 'node:util'
 
+const INSPECT = inspect.custom
+
 /**
  * @template Source
  * @typedef {object} Members
@@ -13,19 +15,21 @@ import { inspect } from 'node:util'
  */
 
 /**
- * Returns what behaves like an object literal with these members.
+ * Returns a proxy that behaves like an object literal with these members.
  * @template Source
  * @param {Members<Source>} members
  * @param {Source} source
  * @returns {any}
  */
-export const lazyObject = (members, source) => new Proxy(Object.create(PROTOTYPE), new Traps(members, source))
+export const lazyObject = (members, source) => new Proxy({ [INSPECT]: completeFirst }, new Traps(members, source))
 
-/** `inspect` looks behind a proxy, where it would find only the members that have been read. */
-const PROTOTYPE = {
-  [inspect.custom]() {
-    return Object.defineProperties({}, Object.getOwnPropertyDescriptors(this))
-  },
+/**
+ * `inspect` reads a proxy's target directly, where it would find only the members that have been read.
+ * @this {object}
+ */
+function completeFirst() {
+  Reflect.ownKeys(this)
+  return this
 }
 
 /**
@@ -46,9 +50,9 @@ class Traps {
     this.#source = source
   }
 
-  /** @type {(target: any, name: any) => unknown} */
-  get(target, name) {
-    if (this.#members === undefined || name in target) return target[name]
+  /** @type {(target: any, name: any, receiver: unknown) => unknown} */
+  get(target, name, receiver) {
+    if (this.#members === undefined || name in target) return Reflect.get(target, name, receiver)
     const { getters, values } = this.#members
     if (name in getters) return getters[name](this.#source)
     if (name in values) target[name] = values[name](this.#source)
@@ -88,6 +92,7 @@ class Traps {
   /** @param {any} target */
   #complete(target) {
     if (this.#members === undefined) return target
+    delete target[INSPECT]
     for (const [name, read] of Object.entries(this.#members.getters)) {
       Object.defineProperty(target, name, { get: () => read(this.#source), enumerable: true, configurable: true })
     }

@@ -59,6 +59,7 @@ test('a context behaves like a plain object, although its members are created on
   assert.equal({ ...contextOf() }.stepKey('b'), 'a:b')
   assert.equal(Object.freeze(contextOf()).stepKey('b'), 'a:b')
   assert.equal(Object.create(contextOf()).jobId, 'a')
+  assert.equal(Object.getPrototypeOf(contextOf()), Object.prototype)
   assert.ok('sleep' in contextOf() && !('other' in contextOf()))
   assert.throws(() => (contextOf().jobId = 'b'), TypeError)
 
@@ -66,7 +67,7 @@ test('a context behaves like a plain object, although its members are created on
   const { log } = ctx
   t.mock.method(ctx, 'enqueue', () => 'mocked')
   assert.deepEqual([ctx.enqueue(), ctx.log === log], ['mocked', true])
-  assert.match(inspect(contextOf()), /env: \[Getter\].*waitForJobs: \[Function/s)
+  assert.match(inspect(contextOf()), /^{\n  jobId: \[Getter\].*waitForJobs: \[Function/s)
 })
 
 test('a handler without steps starts no workflow, and a step that it leaves behind never runs', async () => {
