@@ -29,7 +29,7 @@ impl Served {
     }
 }
 
-/// Returns a key as a client generates it, at the time 0x0190_1234_5678, for `seconds` of retries.
+/// Returns an automatic key with the timestamp 0x0190_1234_5678 and `seconds` of retries.
 fn automatic(seconds: u32, random: &str) -> String {
     format!("jobq-auto:{}:{seconds}:{random}", 0x0190_1234_5678_u64)
 }

@@ -55,7 +55,7 @@ func (c *Client) Enqueue(ctx context.Context, jobType string, payload any, optio
 	return enqueued, nil
 }
 
-// automaticKey returns a key that is repeated for at most timeout. The daemon usually needn't store such a key.
+// automaticKey returns a key for a request that is retried for at most timeout. The daemon rarely needs to store it.
 func automaticKey(timeout time.Duration) string {
 	return fmt.Sprintf("jobq-auto:%d:%.0f:%s", time.Now().UnixMilli(), timeout.Seconds(), rand.Text())
 }

@@ -28,7 +28,7 @@ impl Retention {
         }
     }
 
-    /// Returns how long a finished job is kept at least, whatever its status.
+    /// Returns the minimum time that a finished job is kept, whatever its status.
     pub fn shortest(&self) -> Option<Duration> {
         [self.completed, self.cancelled, self.dead].into_iter().flatten().min()
     }

@@ -111,7 +111,7 @@ impl GuestOutcome {
     }
 
     /// Like [`offer_worker`](Self::offer_worker), for an author who is trying out a script. This also offers the remedy
-    /// for an error that may be a package's own report of something missing.
+    /// if the error may be a package reporting a missing feature.
     pub fn offer_worker_to_author(&mut self, job_type: &str) {
         if let Self::Failed { message, .. } | Self::Fatal(message) = self {
             crate::script::unavailable::offer_worker_to_author(message, job_type);

@@ -56,8 +56,8 @@ pub(super) struct Prepared {
 }
 
 impl Sandbox {
-    /// Returns the host's side of an attempt that starts at `start`. It is boxed, because it is large, and each future that
-    /// passes it on would hold a copy.
+    /// Returns the host's side of an attempt that starts at `start`. It is large, so it is boxed. Otherwise each future
+    /// that passes it on would hold a copy.
     #[expect(clippy::too_many_arguments, reason = "they are those of `run`, its only caller")]
     pub(super) fn new_attempt(
         &self,

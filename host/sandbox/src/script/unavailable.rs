@@ -15,9 +15,9 @@ pub(crate) fn offer_worker(error: &mut String, job_type: &str) {
     }
 }
 
-/// Like [`offer_worker`], for an author who is trying out a script. A package that tests for a missing feature reports
-/// it in its own words, so this also offers the remedy if a package has thrown a plain `Error`. Packages give the errors
-/// that callers should expect a class of their own.
+/// Like [`offer_worker`], for an author who is trying out a script. A package that detects a missing feature reports it
+/// with its own message, so this also offers the remedy if a package has thrown a plain `Error`. Packages use their own
+/// classes for errors that callers should expect.
 pub(crate) fn offer_worker_to_author(error: &mut String, job_type: &str) {
     if error.contains(MARKER) {
         offer_worker(error, job_type);

@@ -4,9 +4,9 @@
 //! therefore prefetches as many jobs as should start within [`HORIZON`], based on the recent durations of their type.
 //! It never prefetches a type that has no measurements, or whose jobs take longer than the horizon.
 //!
-//! Durations leave out the time in which a starved daemon doesn't run at all. Its prefetched jobs then wait too long,
-//! and unclaiming one costs the database more than running it. So a limit follows that fact as TCP's congestion window
-//! follows lost packets: it is halved each time, and grows back slowly.
+//! Durations exclude the time that a starved daemon spends waiting for a CPU. Its prefetched jobs then wait too long,
+//! and unclaiming one costs the database more than running it. The prefetch limit therefore works like TCP's congestion
+//! window: it is halved whenever a job waits too long, and grows back slowly.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -19,10 +19,10 @@ pub(crate) const HORIZON: Duration = Duration::from_millis(20);
 /// The maximum number of jobs of one type that may wait for a slot, however short they are.
 const MAX_PREFETCH: usize = 1024;
 
-/// The limit never falls below this many jobs, because each job of a smaller batch costs PostgreSQL noticeably more.
+/// The limit never falls below this many jobs, because smaller batches cost PostgreSQL noticeably more per job.
 const MIN_LIMIT: usize = 128;
 
-/// The limit grows by one for this many attempts.
+/// The limit grows by one after this many attempts.
 const ATTEMPTS_PER_INCREASE: usize = 64;
 
 /// How slowly the estimated duration falls: a shorter run moves the estimate `1 / WEIGHT` of the way towards its own
@@ -34,7 +34,7 @@ const WEIGHT: u32 = 8;
 pub(super) struct Prefetch {
     cores: usize,
     estimates: HashMap<JobType, Duration>,
-    /// The most jobs of one type to prefetch now, times [`ATTEMPTS_PER_INCREASE`].
+    /// The current limit on prefetched jobs of one type, multiplied by [`ATTEMPTS_PER_INCREASE`].
     limit: usize,
 }
 

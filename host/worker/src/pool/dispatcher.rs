@@ -26,10 +26,11 @@ use crate::state::wakeups::DispatcherMessage;
 pub(crate) struct Dispatcher {
     pool: Arc<PoolState>,
     options: watch::Receiver<Arc<WorkerOptions>>,
-    /// Has an item when the options or the handlers change, when an operator pauses or resumes this daemon, and when
-    /// attempts begin or cease to wait for room. Each is subscribed before it is first read, so that no change is missed.
+    /// Yields when the options or the handlers change, when an operator pauses or resumes this daemon, and when
+    /// attempts start or stop waiting for room. Each source is subscribed to before it is first read, so that no change
+    /// is missed.
     ///
-    /// The loop turns for every job, and a merged stream doesn't register with each source again at every turn.
+    /// The loop runs for every job, and a merged stream avoids registering with each source on every iteration.
     capacity_changes: SelectAll<BoxStream<'static, ()>>,
     /// Notified when the set of active deployed types changes.
     deployed: watch::Receiver<()>,
@@ -270,7 +271,7 @@ impl Dispatcher {
     }
 }
 
-/// Returns a stream that has an item whenever the value has changed.
+/// Returns a stream that yields whenever the value changes.
 fn changes<T: Send + Sync + 'static>(receiver: watch::Receiver<T>) -> BoxStream<'static, ()> {
     stream::unfold(receiver, async |mut receiver| Some((receiver.changed().await.ok()?, receiver))).boxed()
 }

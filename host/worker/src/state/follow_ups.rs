@@ -11,8 +11,9 @@ use crate::authorization::DiskSpace;
 /// A measurement is reused for this multiple of the time it took, which limits the load on the database.
 const REUSE_FACTOR: u32 = 10;
 
-/// A measurement of a disk with this many bytes above its reserve is reused for [`PLENTY_LASTS`], which is too short to
-/// write them. A client that enqueues one job after another would otherwise spend a tenth of its time on measurements.
+/// If a disk has this many bytes free above its reserve, its measurement is reused for [`PLENTY_LASTS`], which is too
+/// short to fill that space. A client that enqueues one job after another would otherwise spend a tenth of its time on
+/// measurements.
 const PLENTY: u64 = 1 << 30;
 const PLENTY_LASTS: Duration = Duration::from_millis(100);
 
@@ -64,7 +65,7 @@ struct Sample<T>(Mutex<(T, Option<Instant>)>);
 
 impl<T> Sample<T> {
     /// Passes the value to `read`, after refreshing it with `measure` if it has expired. If measuring fails, the
-    /// previous value is used. `lasts` returns how long a new value may be reused at least.
+    /// previous value is used. `lasts` returns the minimum time for which a new value is reused.
     async fn read<R>(
         &self,
         measure: impl Future<Output = Result<T, StoreError>>,

@@ -174,7 +174,7 @@ fn publish(built: &mut Built, plugin: &PluginFile, sandbox: &Sandbox, cache: &Ca
         print_stderr(format!("warning: {}: {warning}", built.file.display()));
     }
     let Some(note) = note else { return Ok(false) };
-    // Code that runs once per instance leaves the user nothing to do.
+    // With reuse, the code runs only once per instance, so the user needn't act.
     if plugin.type_options.reuse {
         return Ok(false);
     }

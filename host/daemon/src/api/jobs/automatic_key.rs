@@ -10,7 +10,7 @@ use jobq_queue::{Digest, Id, RequestKey, Retention, Timestamp};
 
 const PREFIX: &str = "jobq-auto:";
 
-/// How much later than its client's last retry a request may be carried out. A proxy or a busy daemon can hold it up.
+/// How long after the client's last retry a request may still be processed. A proxy or a busy daemon can delay it.
 const MAX_DELAY: Duration = Duration::from_secs(10 * 60);
 
 /// Returns a new key for a request that will be repeated for at most `retries`.
@@ -18,7 +18,7 @@ pub fn generate(retries: Duration) -> String {
     format!("{PREFIX}{}:{}:{}", Timestamp::now().as_millis(), retries.as_secs(), Id::generate())
 }
 
-/// What a key of the form `jobq-auto:MILLISECONDS:SECONDS:RANDOM` states.
+/// A parsed key of the form `jobq-auto:MILLISECONDS:SECONDS:RANDOM`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct AutomaticKey {
     /// When the key was generated, in milliseconds since the Unix epoch, by the client's clock.
@@ -28,7 +28,7 @@ pub(crate) struct AutomaticKey {
 }
 
 impl AutomaticKey {
-    /// Returns `None` for any other key.
+    /// Returns `None` if `key` isn't an automatic key.
     pub(crate) fn parse(key: &str) -> Option<Self> {
         let (millis, rest) = key.strip_prefix(PREFIX)?.split_once(':')?;
         let (seconds, _random) = rest.split_once(':')?;
@@ -37,8 +37,8 @@ impl AutomaticKey {
 
     /// Returns the id of the job that `request` adds.
     ///
-    /// The hash covers the client's token, so no client can take another's id. It also covers the body, so a key that is
-    /// used for a different job doesn't lose that job.
+    /// The hash covers the client's token, so no token can take another's id. It also covers the body, so reusing a
+    /// key for a different job still adds that job.
     pub(crate) fn job_id(self, request: RequestKey) -> Id {
         Id::derive(self.millis, Digest::of(&[request.key.0, request.body.0].concat()))
     }

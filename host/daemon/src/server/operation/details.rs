@@ -74,8 +74,9 @@ request succeeded, you get its response again with the header `Idempotency-Repla
 token has its own keys, which are kept for 7 days.
 
 jobq's clients generate keys of the form `jobq-auto:MILLISECONDS:SECONDS:RANDOM`: the Unix time, how long they will \
-retry, and a unique value. The job's id is derived from such a key and the body, so the daemon needn't store the key. \
-It does so only if the job has a unique key, or if a retention period is shorter than `SECONDS` plus ten minutes.
+retry, and a unique value. The daemon derives a single job's id from such a key, the token's name and the \
+body, and so rarely has to store the key. It does for a job with a unique key, and if a retention period is \
+shorter than `SECONDS` plus ten minutes.
 
 On SQLite, the request waits while another process holds the write lock, and may enqueue the job even if you \
 have disconnected. Set `lock_timeout` to get a `database_locked` error instead.";

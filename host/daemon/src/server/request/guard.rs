@@ -39,8 +39,8 @@ pub(crate) async fn guard(State(app): State<Arc<App>>, request: Request, next: N
     let settings = app.settings();
     let (mut head, body) = request.into_parts();
     let is_read = head.method.is_safe();
-    // Browsers send `Origin` with every request that may change something. Other clients would only spend time on
-    // parsing the security headers.
+    // Browsers send `Origin` with every request that may change something. Other clients would only waste time parsing
+    // the security headers.
     let may_be_browser = is_read || head.headers.contains_key(ORIGIN) || head.headers.contains_key(FETCH_SITE);
     let mut response = match identify(&app, &head, &settings).await {
         Ok(client) => {

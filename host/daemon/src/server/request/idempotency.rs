@@ -58,9 +58,9 @@ impl Repetition {
         Self { key, ..Self::default() }
     }
 
-    /// Gives `job` the id that follows from its automatic key. `job` is `None` if it was refused this time.
+    /// Gives `job` the id derived from its automatic key. `job` is `None` if it was refused this time.
     ///
-    /// The job gets that id even if a response is stored too, because the retention may differ at the next try.
+    /// The job gets that id even if a response is stored too, because the retention may differ on a retry.
     pub(crate) fn by_id(app: &App, key: RequestKey, automatic: AutomaticKey, job: Option<&mut NewJob>) -> Self {
         let id = automatic.job_id(key);
         let mut is_id_enough = false;
@@ -80,7 +80,7 @@ impl Repetition {
         }
     }
 
-    /// Returns the response to an earlier try of the request, if one was carried out.
+    /// Returns the original response, if the request has already been carried out.
     async fn replay(&self, app: &App) -> Result<Option<KeyedResponse>, StoreError> {
         let Some(key) = self.key else { return Ok(None) };
         if let Some(response) = app.reads.replay(key).await? {

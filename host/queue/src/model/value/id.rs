@@ -22,7 +22,7 @@ impl Id {
         Self(uuid::Uuid::now_v7().to_string().into())
     }
 
-    /// Returns the version 7 UUID whose time is `millis` since the Unix epoch, and whose 74 other bits come from `hash`.
+    /// Returns a version 7 UUID with the Unix timestamp `millis`. Its other 74 bits come from `hash`.
     pub fn derive(millis: u64, hash: Digest) -> Self {
         let bits = std::array::from_fn(|index| hash.0[index]);
         Self(uuid::Builder::from_unix_timestamp_millis(millis, &bits).into_uuid().to_string().into())

@@ -14,7 +14,7 @@ use crate::sqlite::files::db_files::{DbFiles, MAX_BATCH};
 pub(crate) struct Deletions<'f> {
     /// `None` unless this is the writer's connection.
     files: Option<&'f DbFiles>,
-    /// The size of the database when the transaction began, or more.
+    /// An upper bound on the size of the database when the transaction began.
     size: Cell<u64>,
     /// How many more bytes the transaction may delete. `None` until its first deletion.
     left: Cell<Option<u64>>,
@@ -50,7 +50,7 @@ impl<'f> Deletions<'f> {
         }
     }
 
-    /// Prepares for a new transaction on a database of at most this `size`.
+    /// Prepares for a new transaction on a database of at most `size` bytes.
     pub(crate) fn reset(&self, connection: &Connection, size: u64) -> Result<()> {
         self.size.set(size);
         self.left.set(None);

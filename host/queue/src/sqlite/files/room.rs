@@ -18,8 +18,8 @@ const ROW_SIZE: Sql =
 /// The space that is kept for the log, in bytes. A small disk keeps a sixteenth of its capacity instead.
 const MARGIN: u64 = 16 << 20;
 
-/// With this many bytes to spare, the exact checks are skipped. It is far more than [`MARGIN`] and SQLite's cache of 8
-/// MiB, which holds the pages of a transaction that aren't in the log yet.
+/// With this many bytes to spare, the exact checks are skipped. It is far more than [`MARGIN`] and SQLite's 8 MiB
+/// cache, which holds the pages of a transaction that aren't in the log yet.
 const PLENTY: u64 = 1 << 30;
 
 /// Returns the size of the database in bytes, including the open transaction and the pages that only the log has.
@@ -30,9 +30,9 @@ pub(crate) fn size(db: &Session<'_>) -> Result<u64> {
 /// The room on the disk when a transaction began.
 #[derive(Clone, Copy)]
 pub(crate) enum Room {
-    /// A checkpoint of the whole log would leave [`PLENTY`]. The fields are the sizes of the files.
+    /// A checkpoint of the whole log would leave at least [`PLENTY`] bytes free. The fields are the sizes of the files.
     Plenty { database: u64, log: u64 },
-    /// There is less. `size` is that of the database, as [`size`] returns it.
+    /// There is less room. `size` is the database's size, as returned by [`size`].
     Limited { size: u64 },
 }
 
@@ -45,7 +45,7 @@ impl Room {
         Ok(Self::Limited { size: size(db)? })
     }
 
-    /// Returns the size of the database, or more. A checkpoint adds at most what the log holds.
+    /// Returns an upper bound on the size of the database. A checkpoint adds at most what the log holds.
     pub(crate) const fn max_size(self) -> u64 {
         match self {
             Self::Plenty { database, log } => database + log,

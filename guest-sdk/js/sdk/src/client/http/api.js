@@ -94,7 +94,7 @@ export class Api {
   async send(request, timeout = this.timeout) {
     const { method = 'POST', body, transport, signal } = request
     const path = this.#prefix + request.path
-    // V8 is slow to add properties to an object that it has made by spreading another.
+    // V8 is slow to add properties to an object that was created with spread syntax.
     const headers = Object.assign({}, this.#headers, body === undefined ? undefined : JSON_HEADERS, request.headers)
     const pool = transport ?? this.#shared
     const response = await pool.send({ method, path, headers, body }, Math.max(100, timeout), signal)

@@ -116,7 +116,7 @@ export class HttpEnqueuer {
 }
 
 /**
- * Returns a key that is repeated for at most `timeout` milliseconds. The daemon usually needn't store such a key.
+ * Returns a key for a request that is retried for at most `timeout` milliseconds. The daemon rarely needs to store it.
  * @param {number} timeout
  */
 const automaticKey = (timeout) => `jobq-auto:${Date.now()}:${Math.ceil(timeout / 1000)}:${randomUUID()}`

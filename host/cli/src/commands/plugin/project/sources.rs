@@ -21,7 +21,7 @@ const CACHE_TAG: &str = "CACHEDIR.TAG";
 /// The list of the modules in Go's `vendor/`. It changes whenever they do, so it stands for their many files.
 const VENDOR_LIST: &str = "modules.txt";
 
-/// Build output, editors' backups, and what running programs write.
+/// Build output, editors' backups, and files that running programs write.
 const IGNORED_SUFFIXES: [&str; 5] = [".wasm", "~", "#", ".log", ".pid"];
 
 /// The extensions of SQLite databases, which a daemon or the application writes while it runs.
