@@ -3,7 +3,7 @@
 use super::sources;
 
 /// The files below `host/` that may read the wall clock of the host, because they don't compare it with a stored time.
-const ALLOWED: [&str; 17] = [
+const ALLOWED: [&str; 18] = [
     // These stand in for the database's clock, or compare the two clocks.
     "queue/src/model/value/timestamp.rs",
     "queue/src/postgres/db/session.rs",
@@ -16,6 +16,8 @@ const ALLOWED: [&str; 17] = [
     "sandbox/src/",
     // This adds the offset that the daemon reports.
     "cli/src/client/mod.rs",
+    // This puts the time in a job's id.
+    "daemon/src/api/jobs/automatic_key.rs",
     // These put the time on log lines and reports.
     "cli/src/print/log.rs",
     "worker/src/attempt/log.rs",
