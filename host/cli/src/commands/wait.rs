@@ -104,6 +104,7 @@ pub(crate) async fn await_end(
     let mut printer = Printer { format, is_single_job: ids.len() == 1, ended: Vec::new(), code: Code::Ok };
     let mut progress = ProgressLine::start(ids.len())?;
     let mut round = Round::read(client, ids, None).await?;
+    let mut is_last_round = false;
     loop {
         progress.clear(&round);
         for job in std::mem::take(&mut round.ended) {
@@ -124,17 +125,19 @@ pub(crate) async fn await_end(
         }
         progress.show(first, round.unfinished.len(), client.now());
 
-        // A timeout takes effect only after a last look, so that a job that ended just in time isn't reported as
-        // unfinished.
+        // A timeout takes effect only after a read that began later, so that a job that ended just in time isn't
+        // reported as unfinished.
         let left = limit.map_or(REFRESH_INTERVAL, |limit| limit.saturating_sub(progress.started.elapsed()));
         let ids = round.unfinished.iter().map(|job| job.id.clone()).collect();
         let reason = tokio::select! {
             biased;
-            () = std::future::ready(()), if left.is_zero() => StopReason::TimedOut,
+            () = std::future::ready(()), if is_last_round => StopReason::TimedOut,
             () = interrupt(&mut progress.terminal) => StopReason::Interrupted,
-            () = tokio::time::sleep(left + OVERTIME), if limit.is_some() => StopReason::TimedOut,
+            () = tokio::time::sleep(OVERTIME), if left.is_zero() => StopReason::TimedOut,
+            () = tokio::time::sleep(left), if limit.is_some() && !left.is_zero() => continue,
             next = Round::read(client, ids, Some(left.min(REFRESH_INTERVAL))) => {
                 round = next?;
+                is_last_round = left.is_zero();
                 continue;
             }
         };
