@@ -207,9 +207,9 @@ def assert_log_and_outcome(attempt: dict, expected: dict) -> None:
 
 
 def assert_offers_a_worker(error: str, expected: dict) -> None:
-    """The manual says of each failing library of a script whether its error suggests an external handler."""
+    """The manual says that the error of each failing library of a script suggests an external handler."""
     if "library" in expected:
-        assert ('add `handler = "external"`' in error) == expected.get("offers_worker", True), error
+        assert 'add `handler = "external"`' in error, error
 
 
 def assert_keeps_its_snapshot(stderr: str, expected_note: str | None) -> None:

@@ -11,7 +11,7 @@ use super::markdown::table;
 const INTRODUCTION: &str = "Each row is a test that runs an unmodified library in the sandbox. *Works* means that a \
     typical use of it returns the right result, not that all of its features do. For npm and PyPI, that is the same \
     result as in Node or CPython. To use a library that fails, [make the handler external](../guides/workers.md). The \
-    error of a script suggests that too, unless the row says otherwise.";
+    error of a script suggests that too when you try it with `jobq plugin run`.";
 
 /// A check with one of these keys isn't compared with a native run.
 const OWN_EXPECTATIONS: [&str; 3] = ["differs", "outcome", "result"];
@@ -69,7 +69,12 @@ fn rows_of(project: &Path, ecosystem: &Ecosystem) -> Vec<[String; 4]> {
         let Some(library) = text(check, "library") else { continue };
         let version = (ecosystem.version_of)(project, library);
         let version = version.unwrap_or_else(|| panic!("{} must pin a version of {library}", project.display()));
-        rows.push([format!("`{library}`"), version, status(project, check, ecosystem), notes(check)]);
+        rows.push([
+            format!("`{library}`"),
+            version,
+            status(project, check, ecosystem),
+            text(check, "remark").unwrap_or_default().to_owned(),
+        ]);
     }
     rows
 }
@@ -100,14 +105,6 @@ fn uses(path: &Path, option: &str) -> bool {
         return entries(path).iter().any(|entry| uses(entry, option));
     }
     !path.ends_with("checks.toml") && String::from_utf8_lossy(&fs::read(path).unwrap()).contains(option)
-}
-
-fn notes(check: &toml::Value) -> String {
-    let remark = text(check, "remark").unwrap_or_default();
-    if check.get("offers_worker").and_then(toml::Value::as_bool) == Some(false) {
-        return format!("{remark} Its error doesn't suggest an external handler.");
-    }
-    remark.to_owned()
 }
 
 fn crate_version(project: &Path, library: &str) -> Option<String> {
