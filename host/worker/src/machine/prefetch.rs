@@ -3,10 +3,6 @@
 //! A claim costs a commit, so jobs that take microseconds would spend most of their time waiting for the disk. The pool
 //! therefore prefetches as many jobs as should start within [`HORIZON`], based on the recent durations of their type.
 //! It never prefetches a type that has no measurements, or whose jobs take longer than the horizon.
-//!
-//! Durations exclude the time that a starved daemon spends waiting for a CPU. Its prefetched jobs then wait too long,
-//! and unclaiming one costs the database more than running it. The prefetch limit therefore works like TCP's congestion
-//! window: it is halved whenever a job waits too long, and grows back slowly.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -19,12 +15,6 @@ pub(crate) const HORIZON: Duration = Duration::from_millis(20);
 /// The maximum number of jobs of one type that may wait for a slot, however short they are.
 const MAX_PREFETCH: usize = 1024;
 
-/// The limit never falls below this many jobs, because smaller batches cost PostgreSQL noticeably more per job.
-const MIN_LIMIT: usize = 128;
-
-/// The limit grows by one after this many attempts.
-const ATTEMPTS_PER_INCREASE: usize = 64;
-
 /// How slowly the estimated duration falls: a shorter run moves the estimate `1 / WEIGHT` of the way towards its own
 /// duration. A longer run replaces the estimate at once.
 const WEIGHT: u32 = 8;
@@ -34,20 +24,17 @@ const WEIGHT: u32 = 8;
 pub(super) struct Prefetch {
     cores: usize,
     estimates: HashMap<JobType, Duration>,
-    /// The current limit on prefetched jobs of one type, multiplied by [`ATTEMPTS_PER_INCREASE`].
-    limit: usize,
 }
 
 impl Prefetch {
     /// Creates an estimator that has no measurements yet. `cores` is the number of CPU cores, which limits how many
     /// jobs make progress at once, however many slots there are.
     pub(super) fn new(cores: usize) -> Self {
-        Self { cores: cores.max(1), estimates: HashMap::new(), limit: MAX_PREFETCH * ATTEMPTS_PER_INCREASE }
+        Self { cores: cores.max(1), estimates: HashMap::new() }
     }
 
     /// Records how long one attempt took.
     pub(super) fn measured(&mut self, job_type: &JobType, took: Duration) {
-        self.limit = (self.limit + 1).min(MAX_PREFETCH * ATTEMPTS_PER_INCREASE);
         match self.estimates.get_mut(job_type) {
             Some(estimate) if took >= *estimate => *estimate = took,
             Some(estimate) => *estimate -= (*estimate - took) / WEIGHT,
@@ -56,11 +43,10 @@ impl Prefetch {
     }
 
     /// Records that a prefetched job waited too long for a slot. This raises the estimated duration of its type so far
-    /// that the type isn't prefetched again until short runs have lowered the estimate. It also halves the limit.
+    /// that the type isn't prefetched again until short runs have lowered the estimate.
     pub(super) fn no_slot_in_time(&mut self, job_type: &JobType) {
         let cores = u32::try_from(self.cores).unwrap_or(u32::MAX - 1);
         self.measured(job_type, HORIZON * (cores + 1));
-        self.limit = (self.limit / 2).max(MIN_LIMIT * ATTEMPTS_PER_INCREASE);
     }
 
     /// Returns how many jobs of `job_type` may be prefetched. `at_once` is how many of them can run concurrently, and
@@ -69,8 +55,7 @@ impl Prefetch {
         let Some(estimate) = self.estimates.get(job_type) else { return 0 };
         let parallel = self.cores.min(at_once) as u128;
         let work = HORIZON.as_nanos() * parallel / sharers.max(1) as u128;
-        let within_horizon = usize::try_from(work / estimate.as_nanos().max(1)).unwrap_or(MAX_PREFETCH);
-        within_horizon.min(self.limit / ATTEMPTS_PER_INCREASE)
+        usize::try_from(work / estimate.as_nanos().max(1)).unwrap_or(MAX_PREFETCH).min(MAX_PREFETCH)
     }
 }
 
@@ -114,18 +99,6 @@ mod tests {
         assert_eq!(prefetch.of(&job_type(), 8, 1), 0);
         (0..20).for_each(|_| prefetch.measured(&job_type(), Duration::from_micros(10)));
         assert!(prefetch.of(&job_type(), 8, 1) > 0);
-    }
-
-    #[test]
-    fn a_daemon_whose_jobs_keep_waiting_prefetches_fewer_but_still_full_batches() {
-        let mut prefetch = prefetch(2, Duration::from_micros(10));
-        let mut after_waiting = |attempts| {
-            prefetch.no_slot_in_time(&job_type());
-            (0..attempts).for_each(|_| prefetch.measured(&job_type(), Duration::from_micros(10)));
-            prefetch.of(&job_type(), 8, 1)
-        };
-        assert_eq!([128; 5].map(&mut after_waiting), [514, 259, 131, 130, 130]);
-        assert_eq!(after_waiting(100_000), MAX_PREFETCH);
     }
 
     #[test]
