@@ -162,8 +162,8 @@ impl<E: Engine> Executor for E {
 
     async fn unclaim(&self, leases: Vec<Lease>) -> Result<(), StoreError> {
         self.write(BatchOrder::First, async move |tx| {
-            let unclaim = async |lease: &Lease| end_attempt::unclaim(tx, lease).await;
-            set_aside::pipelined(tx, "unclaim it", &leases, |lease| lease.job, unclaim).await
+            let unclaim = async |leases: &[Lease]| end_attempt::unclaim(tx, leases).await.map(|()| Vec::<()>::new());
+            set_aside::each(tx, "unclaim it", &leases, |lease| lease.job, unclaim).await.map(drop)
         })
         .await
     }

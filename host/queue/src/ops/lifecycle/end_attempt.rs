@@ -1,7 +1,7 @@
 //! The operations that end an attempt: complete, fail, snooze, continue, requeue and unclaim.
 //!
 //! Each is one `UPDATE` that takes effect only if the lease is still held. Its `$1`, `$2` and `$3` are the lease's job,
-//! fencing token and worker. All but unclaim also record the attempt.
+//! fencing token and worker. All but unclaim, which takes lists of them, also record the attempt.
 
 use std::time::Duration;
 
@@ -60,12 +60,15 @@ const CONTINUE: Sql = sql!(
 
 const SET_CRASHES: Sql = sql!(r#"UPDATE "jobs" SET crashes = $2 WHERE seq = $1"#);
 
-/// Undoes a claim. The attempt never started, so `started_at` goes back to the start of the previous attempt.
+/// Undoes claims. The attempts never started, so `started_at` goes back to the start of the previous attempt.
+///
+/// The parameters are lists, because a daemon that is short of CPU time unclaims hundreds of prefetched jobs at once.
 const UNCLAIM: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = 'pending', lease_until = NULL, worker = NULL,
-        started_at = (SELECT started_at FROM "jobs__attempts" WHERE seq = $1 ORDER BY lease DESC LIMIT 1)
-    WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
+        started_at = (SELECT started_at FROM "jobs__attempts" WHERE seq = {postgres: job} {sqlite: $1} ORDER BY lease DESC LIMIT 1)
+    {postgres: FROM unnest($1::bigint[], $2::bigint[], $3::text[]) AS held (job, token, name)}
+    WHERE (seq, lease, worker) = {postgres: (job, token, name)} {sqlite: ($1, $2, $3)} AND status = 'running'"#
 );
 
 /// running → completed. The job completes before its follow-ups are added, so that a follow-up may take its unique key.
@@ -187,9 +190,18 @@ pub(crate) async fn crashed(tx: &dyn Tx, verdict: &Verdict) -> Result<AttemptWri
     Ok(written)
 }
 
-/// running → pending, as if the job had not been claimed. For a guest that never started.
-pub(crate) async fn unclaim(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -> Result<()> {
-    fence::update(tx, UNCLAIM, &[job, token, worker]).await.map(drop)
+/// running → pending, as if the jobs had not been claimed. For guests that never started.
+pub(crate) async fn unclaim(tx: &dyn Tx, leases: &[Lease]) -> Result<()> {
+    let jobs = column(leases, |lease| lease.job);
+    let tokens = column(leases, |lease| lease.token);
+    let workers = column(leases, |lease| &lease.worker);
+    if tx.execute(UNCLAIM, &[&jobs, &tokens, &workers]).await? == leases.len() {
+        return Ok(());
+    }
+    for Lease { job, token, worker } in leases {
+        fence::ensure_lost(tx, &[job, token, worker]).await?;
+    }
+    Ok(())
 }
 
 /// Records an attempt that has ended.

@@ -230,7 +230,8 @@ async fn end(tx: &dyn Tx, evidence: &Evidence, lost: Lost) -> Result<Option<Resc
     let worker = lost.worker.as_deref().unwrap_or_default();
     let notes = evidence.notes.get(worker);
     if notes.is_some_and(|notes| !notes.has((lost.job.seq(), lost.token))) {
-        end_attempt::unclaim(tx, &Lease { job: lost.job, token: lost.token, worker: WorkerName::new(worker) }).await?;
+        let lease = Lease { job: lost.job, token: lost.token, worker: WorkerName::new(worker) };
+        end_attempt::unclaim(tx, &[lease]).await?;
         return Ok(Some(lost.rescued(Status::Pending, None)));
     }
 

@@ -41,3 +41,20 @@ async fn a_stale_lease_unclaims_nothing() {
     queue.store.unclaim(vec![stale.lease.clone()]).await.unwrap();
     assert_eq!(queue.job(&stale.id).await, before);
 }
+
+#[test]
+async fn each_job_of_a_batch_is_restored_by_itself() {
+    let queue = Queue::fresh();
+    let stale = queue.running().await;
+    queue.store.fail(WriteContext::local(), receipt(&stale), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    let retried = queue.job(&stale.id).await;
+    let new = queue.add(job("work")).await;
+    let mut leases = vec![stale.lease];
+    leases.extend(queue.claim(2).await.into_iter().map(|claimed| claimed.lease));
+
+    queue.store.unclaim(leases).await.unwrap();
+    for (id, started_at) in [(&retried.id, retried.started_at), (&new, None)] {
+        let stored = queue.job(id).await;
+        assert_eq!((stored.status, stored.started_at), (Status::Pending, started_at));
+    }
+}
