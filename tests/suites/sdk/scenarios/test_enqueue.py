@@ -31,7 +31,7 @@ class PythonEnqueue(Scenario):
         self.result(self.add())
         stored = len(self.query("SELECT 1 FROM jobs__requests"))
         self.proxy.once("/v1/jobs", faults.cut_after_commit)
-        calls = [call({"script": []})]
+        calls = [call({"script": [["note", "lone"]]})]
         self.assert_truthful(calls, self.start_enqueue(calls)())
         self.assertEqual(len(self.query("SELECT 1 FROM jobs__requests")), stored)
 
