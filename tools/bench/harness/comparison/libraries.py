@@ -8,7 +8,18 @@ from pathlib import Path
 from typing import NamedTuple
 
 from harness import install
-from harness.comparison.rows import APALIS, BULLMQ, CELERY, GO, JAVASCRIPT, NODE_WORKER, PYTHON, PYTHON_WORKER, Row, Workload
+from harness.comparison.rows import (
+    APALIS,
+    BULLMQ,
+    CELERY,
+    GO,
+    JAVASCRIPT,
+    NODE_WORKER,
+    PYTHON,
+    PYTHON_WORKER,
+    Row,
+    Workload,
+)
 from harness.comparison.session import Session
 from harness.plan import Plan
 from harness.processes import Failure, log, time_limit

@@ -39,6 +39,8 @@ class Row:
 @dataclass(frozen=True)
 class Workload:
     rows: list[Row]
+    # Its name in the table of ratios.
+    title: str = ""
     # The pairs of rows whose ratio is reported.
     ratios: list[tuple[Row, Row]] = field(default_factory=list)
     # Each round runs every row once.
@@ -56,12 +58,14 @@ class Workload:
 NOOP = Row("jobq, no-op guest", "SQLite", "jobq-node", "noop")
 NOOP_POSTGRES = replace(NOOP, store="PostgreSQL")
 WEBHOOK = Row("jobq, Rust webhook plugin", "SQLite", "jobq-node", "webhook")
+RUST = Row("jobq, Rust template", "SQLite", "jobq-node", "rust")
 GO = Row("jobq, Go template", "SQLite", "jobq-node", "go")
 JAVASCRIPT = Row("jobq, JavaScript template", "SQLite", "jobq-node", "js")
 PYTHON = Row("jobq, Python template", "SQLite", "jobq-python", "python")
+REUSED_GO = replace(GO, name="jobq, Go template, reused", reuse=True)
 REUSED_JAVASCRIPT = replace(JAVASCRIPT, name="jobq, JavaScript template, reused", reuse=True)
 REUSED_PYTHON = replace(PYTHON, name="jobq, Python template, reused", reuse=True)
-PYTHON_NOTIFY = Row("jobq, Python script", "SQLite", "jobq-python", "notify")
+PYTHON_NOTIFY = Row("jobq, Python script, reused", "SQLite", "jobq-python", "notify", reuse=True)
 NODE_WORKER = Row("jobq, external Node worker", "SQLite", "jobq-node", "external", concurrency=CONCURRENCY)
 PYTHON_WORKER = Row("jobq, external Python worker", "SQLite", "jobq-python", "external", concurrency=CONCURRENCY)
 
@@ -80,55 +84,57 @@ def each(*rows: Row, **changes) -> list[Row]:
     return [replace(row, **changes) for row in rows]
 
 
-SEQUENTIAL_JAVASCRIPT, SEQUENTIAL_BULLMQ, SEQUENTIAL_PYTHON = each(JAVASCRIPT, BULLMQ, PYTHON, callers=1)
-SEQUENTIAL_NOOP, SEQUENTIAL_NOOP_POSTGRES, SEQUENTIAL_GRAPHILE = each(NOOP, NOOP_POSTGRES, GRAPHILE, callers=1)
+SEQUENTIAL_JAVASCRIPT, SEQUENTIAL_BULLMQ, SEQUENTIAL_PYTHON = each(REUSED_JAVASCRIPT, BULLMQ, REUSED_PYTHON, callers=1)
+SEQUENTIAL_NOOP_POSTGRES, SEQUENTIAL_GRAPHILE, SEQUENTIAL_PGMQ = each(NOOP_POSTGRES, GRAPHILE, PGMQ, callers=1)
+WAITING_WEBHOOK, WAITING_PYTHON, WAITING_HUEY = each(WEBHOOK, PYTHON_NOTIFY, HUEY, concurrency=CONCURRENCY)
 DIRECT_PYTHON = replace(SEQUENTIAL_PYTHON, direct=True)
 NODE_CLIENT = replace(NODE_WORKER, name="jobq, Node client", callers=1)
 PYTHON_CLIENT = replace(PYTHON_WORKER, name="jobq, Python client", callers=1)
 
 # A machine's speed drifts, so the two rows of a ratio should be close together.
 WORKLOADS = {
-    "reused": Workload(
-        [JAVASCRIPT, REUSED_JAVASCRIPT, BULLMQ, PYTHON, REUSED_PYTHON, HUEY],
-        ratios=[
-            (REUSED_JAVASCRIPT, JAVASCRIPT),
-            (REUSED_JAVASCRIPT, BULLMQ),
-            (REUSED_PYTHON, PYTHON),
-            (REUSED_PYTHON, HUEY),
-        ],
-        rounds=5,
-    ),
     "enqueue": Workload(
         [NODE_CLIENT, SEQUENTIAL_BULLMQ, HUEY, PYTHON_CLIENT, CELERY],
+        title="Enqueues alone",
         ratios=[(NODE_CLIENT, SEQUENTIAL_BULLMQ), (PYTHON_CLIENT, HUEY), (PYTHON_CLIENT, CELERY)],
         rounds=5,
         enqueues_only=2000,
     ),
     "single": Workload(
-        [NOOP, SEQUENTIAL_NOOP, GO, NODE_WORKER, JAVASCRIPT, BULLMQ, SEQUENTIAL_BULLMQ, SEQUENTIAL_JAVASCRIPT, PLAINJOB]
-        + [PYTHON_WORKER, PYTHON, HUEY, DIRECT_PYTHON, SEQUENTIAL_PYTHON, CELERY]
+        [NOOP, NODE_WORKER, RUST, REUSED_GO, BULLMQ, REUSED_JAVASCRIPT, JAVASCRIPT]
+        + [SEQUENTIAL_BULLMQ, SEQUENTIAL_JAVASCRIPT, PLAINJOB]
+        + [PYTHON_WORKER, PYTHON, REUSED_PYTHON, HUEY, SEQUENTIAL_PYTHON, CELERY, DIRECT_PYTHON]
         + [NOOP_POSTGRES, GRAPHILE, PG_BOSS, PGMQ, PROCRASTINATE],
+        title="One job per call",
         ratios=[
-            (JAVASCRIPT, BULLMQ),
+            (RUST, BULLMQ),
+            (REUSED_GO, BULLMQ),
+            (REUSED_JAVASCRIPT, BULLMQ),
             (SEQUENTIAL_JAVASCRIPT, SEQUENTIAL_BULLMQ),
-            (PYTHON, HUEY),
             (SEQUENTIAL_PYTHON, HUEY),
-            (DIRECT_PYTHON, HUEY),
             (SEQUENTIAL_PYTHON, CELERY),
         ],
         extra_rounds=2,
     ),
     "bulk": Workload(
-        each(NOOP, JAVASCRIPT, BULLMQ, NODE_WORKER, PLAINJOB, callers=1)
+        each(NOOP, REUSED_JAVASCRIPT, BULLMQ, NODE_WORKER, PLAINJOB, callers=1)
         + each(NOOP_POSTGRES, GRAPHILE, PG_BOSS, PGMQ, PROCRASTINATE, callers=1),
-        ratios=[(SEQUENTIAL_JAVASCRIPT, SEQUENTIAL_BULLMQ), (SEQUENTIAL_NOOP_POSTGRES, SEQUENTIAL_GRAPHILE)],
+        title="Bulk",
+        ratios=[
+            (SEQUENTIAL_JAVASCRIPT, SEQUENTIAL_BULLMQ),
+            (SEQUENTIAL_NOOP_POSTGRES, SEQUENTIAL_GRAPHILE),
+            (SEQUENTIAL_NOOP_POSTGRES, SEQUENTIAL_PGMQ),
+        ],
         extra_rounds=2,
         batch=IN_FLIGHT,
     ),
     "http": Workload(
         each(WEBHOOK, BULLMQ, NODE_WORKER, PLAINJOB, PYTHON_NOTIFY, HUEY, CELERY, concurrency=CONCURRENCY)
         + each(replace(WEBHOOK, store="PostgreSQL"), GRAPHILE, PG_BOSS, PROCRASTINATE, concurrency=CONCURRENCY),
+        title="Jobs that wait",
+        ratios=[(WAITING_WEBHOOK, BULLMQ), (WAITING_PYTHON, WAITING_HUEY)],
         rounds=1,
+        extra_rounds=2,
         waits=True,
     ),
 }

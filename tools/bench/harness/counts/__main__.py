@@ -54,7 +54,9 @@ def compare(counts: dict[str, float], baseline: dict[str, float]) -> None:
         if change > tolerance:
             has_risen = True
         if change < -tolerance:
-            print("warning: the baseline is high enough to hide a rise; lower it with `tools/bench/run counts --update`")
+            print(
+                "warning: the baseline is high enough to hide a rise; lower it with `tools/bench/run counts --update`"
+            )
     if has_risen:
         sys.exit(
             "error: jobs have become more expensive; to accept that, run `tools/bench/run counts --update`, "

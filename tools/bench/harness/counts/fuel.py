@@ -23,4 +23,5 @@ def per_job() -> int:
             for _ in enqueue_each(server, JOBS):
                 table.wait()
             table.verify(JOBS)
-            return statistics.median_low(fuel for (fuel,) in database.execute("SELECT fuel FROM jobs__attempts WHERE warm"))
+            attempts = database.execute("SELECT fuel FROM jobs__attempts WHERE warm")
+            return statistics.median_low(fuel for (fuel,) in attempts)

@@ -27,7 +27,8 @@ def per_job() -> float:
             _run_jobs(server, database, WARM_UP_JOBS)
             summary = directory / "summary"
             strace = ["strace", "--follow-forks", "--summary-only", "--summary-columns=calls,name", "--output", summary]
-            with background(*strace, "--attach", server.process.pid, stop=signal.SIGINT, stderr=subprocess.PIPE) as tracer:
+            strace += ["--attach", server.process.pid]
+            with background(*strace, stop=signal.SIGINT, stderr=subprocess.PIPE) as tracer:
                 if "attached" not in (message := tracer.stderr.readline()):
                     raise Failure(f"strace cannot attach to the daemon: {message}")
                 _run_jobs(server, database, JOBS)

@@ -19,7 +19,7 @@ CAPTION = "Jobs per second at full durability. Bars are medians, and lines are r
 LEGEND = {"sandbox": "jobq, sandboxed", "external": "jobq, external worker", "peer": "other queues"}
 
 WIDTH, MARGIN, LINE = 900, 16, 22
-DETAIL_X, BAR_X, BAR_WIDTH = 220, 490, 340
+DETAIL_X, BAR_X, BAR_WIDTH = 250, 520, 310
 
 STYLE = """
   text { font: 13px system-ui, sans-serif; fill: #1f2328 } .title { font-size: 15px; font-weight: 600 }

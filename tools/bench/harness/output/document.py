@@ -7,7 +7,7 @@ from harness.output import tables
 SECTION = re.compile(r"(<!-- generated: ([\w-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
 
 # The sections that draw on several parts, and render whichever of those have been measured.
-COMBINED = {"chart", "versions"}
+COMBINED = {"chart", "ratios", "versions"}
 
 
 def fill(document: str, figures: dict) -> str:

@@ -2,9 +2,16 @@
 
 from operator import truediv
 from statistics import median
+from typing import NamedTuple
 
 from harness.comparison.rows import WORKLOADS
 from harness.output import summary
+
+
+class _Pair(NamedTuple):
+    workload: str
+    row: dict
+    peer: dict
 
 
 def machine(figures: dict) -> str:
@@ -18,7 +25,7 @@ def machine(figures: dict) -> str:
 
 def chart(figures: dict) -> str:
     measured = any(name in figures for name in WORKLOADS)
-    return "![Bar charts of the comparisons below](../images/performance.svg)" if measured else ""
+    return "![Bar charts of the rates of all queues](../images/performance.svg)" if measured else ""
 
 
 def components(figures: dict) -> str:
@@ -48,24 +55,22 @@ def libraries(figures: dict) -> str:
     return _table(columns, figures["libraries"])
 
 
-def reused(figures: dict) -> str:
-    return _comparison(figures, "reused")
+def ratios(figures: dict) -> str:
+    pairs = []
+    for name, workload in WORKLOADS.items():
+        rows = {row["label"]: row for row in figures.get(name, [])}
+        for row, peer in workload.ratios:
+            if row.label in rows and peer.label in rows:
+                pairs.append(_Pair(workload.title, rows[row.label], rows[peer.label]))
 
-
-def enqueue(figures: dict) -> str:
-    return _comparison(figures, "enqueue")
-
-
-def single(figures: dict) -> str:
-    return _comparison(figures, "single")
-
-
-def bulk(figures: dict) -> str:
-    return _comparison(figures, "bulk")
-
-
-def http(figures: dict) -> str:
-    return _comparison(figures, "http")
+    columns = {
+        "Workload": lambda pair: pair.workload,
+        "jobq": lambda pair: f"{pair.row['name'].removeprefix('jobq, ')} ({pair.row['store']})",
+        "Producer": lambda pair: pair.row["producer"],
+        "Other queue": lambda pair: pair.peer["name"],
+        "jobq's rate ÷ the other's": lambda pair: summary.spread(summary.ratios(pair.row, pair.peer), 2),
+    }
+    return _table(columns, pairs, labels=4)
 
 
 def versions(figures: dict) -> str:
@@ -75,27 +80,14 @@ def versions(figures: dict) -> str:
 
 def throughput(figures: dict) -> str:
     reports = figures["throughput"]
-    smallest = min(reports, key=int)
 
-    def each(size, figure):
-        return [run[figure] for run in reports[size]]
-
-    def relative(size):
-        return "" if size == smallest else _ratio(each(size, "jobs_per_s"), each(smallest, "jobs_per_s"))
-
-    def rate(figure):
-        return lambda size: f"{median(each(size, figure)):,.0f}"
+    def spread(figure, decimals=0):
+        return lambda size: summary.spread([run[figure] for run in reports[size]], decimals)
 
     columns = {
         "Payload": _size,
-        "Jobs": lambda size: f"{reports[size][0]['settings']['jobs']:,}",
-        "Jobs/s, in-process": rate("jobs_per_s"),
-        f"Ratio to {_size(smallest)}": relative,
-        "Bare SQLite": rate("bare_sqlite_per_s"),
-        "Ratio to bare SQLite": lambda size: summary.spread(each(size, "ratio_to_bare_sqlite"), 2),
-        "Store alone": rate("store_floor_per_s"),
-        "Sandbox alone": rate("sandbox_floor_per_s"),
-        "Peak WAL": lambda size: f"{max(each(size, 'peak_wal_bytes')) / 2**20:.0f} MiB",
+        "Jobs/s": spread("jobs_per_s"),
+        "Ratio to bare SQLite": spread("ratio_to_bare_sqlite", 2),
     }
     return _table(columns, reports)
 
@@ -105,7 +97,7 @@ def postgres_idle(figures: dict) -> str:
 
 
 def postgres(figures: dict) -> str:
-    jobs, rates = figures["postgres"]["jobs"], figures["postgres"]["jobs_per_s"]
+    rates = figures["postgres"]["jobs_per_s"]
     labels = {
         "bare": "Bare PostgreSQL",
         "jobq": "jobq, in-process",
@@ -117,7 +109,6 @@ def postgres(figures: dict) -> str:
 
     columns = {
         "Case": labels.get,
-        f"Time for {jobs:,} jobs": lambda case: f"{jobs / median(rates[case]):.0f} s",
         "Jobs/s": lambda case: summary.spread(rates[case]),
         "Ratio to bare PostgreSQL": ratio("bare"),
         "Ratio to jobq alone": ratio("jobq"),
@@ -126,58 +117,16 @@ def postgres(figures: dict) -> str:
 
 
 def daemons(figures: dict) -> str:
-    def waiting(run):
-        states = run["mean_connections_by_state"].items()
-        return sum(mean for state, mean in states if state.startswith(("Lock:", "LWLock:")))
-
     columns = {
         "Daemons": lambda run: str(run["daemons"]),
         "Jobs/s": lambda run: f"{run['jobs_per_s']:,.0f}",
         "Share of the ideal": lambda run: f"{run['jobs_per_s'] / run['ideal_per_s']:.2f}",
         "Daemons' cores": lambda run: f"{run['daemon_cores']:.2f}",
         "Server's cores": lambda run: f"{run['server_cores']:.2f}",
-        "Statements per job": lambda run: f"{run['statements_per_job']:.2f}",
         "Connections": lambda run: str(run["connections"]),
-        "Mean waiting for a lock": lambda run: f"{waiting(run):.2f}",
     }
     failed = [f"\n\nThe run with {run['daemons']} daemons failed." for run in figures["daemons"] if "errors" in run]
     return _table(columns, [run for run in figures["daemons"] if "errors" not in run]) + "".join(failed)
-
-
-def _comparison(figures: dict, workload: str) -> str:
-    def rate(row):
-        failures = f"; {len(row['errors'])} failed" if row["errors"] and row["runs"] else ""
-        return summary.spread(summary.rates(row)) + failures
-
-    def cpu(row):
-        # The daemon's share would understate the cost of a job that an external worker runs.
-        has_worker = row["handler"] == "external" and not WORKLOADS[workload].enqueues_only
-        if not row["runs"] or not row["handler"] or has_worker:
-            return ""
-        return f"{median(run['daemon_cpu_ms_per_job'] for run in row['runs']):.2f} ms"
-
-    columns = {
-        "Queue": lambda row: f"**{row['name']}**" if row["handler"] else row["name"],
-        "Store": lambda row: row["store"],
-        "Producer process": lambda row: row["producer"],
-        "Jobs/s": rate,
-        "Daemon CPU per job": cpu,
-    }
-    table = _table(columns, summary.ranked(figures[workload]), labels=3)
-    rows = {row["label"]: row for row in figures[workload]}
-    pairs = [(rows.get(row.label), rows.get(baseline.label)) for row, baseline in WORKLOADS[workload].ratios]
-    pairs = list(filter(all, pairs))
-    return f"{table}\n\n{_head_to_head(pairs)}" if pairs else table
-
-
-def _head_to_head(pairs: list[tuple[dict, dict]]) -> str:
-    columns = {
-        "Queue": lambda pair: "{name} ({producer})".format(**pair[0]),
-        "Compared with": lambda pair: "{name} ({producer})".format(**pair[1]),
-        "Rounds": lambda pair: str(len(summary.ratios(*pair))),
-        "Ratio within a round": lambda pair: summary.spread(summary.ratios(*pair), 2),
-    }
-    return _table(columns, pairs, labels=2)
 
 
 def _cpu(mode: str):
