@@ -66,7 +66,7 @@ def ratios(figures: dict) -> str:
     columns = {
         "Workload": lambda pair: pair.workload,
         "jobq": lambda pair: f"{pair.row['name'].removeprefix('jobq, ')} ({pair.row['store']})",
-        "Producer": lambda pair: pair.row["producer"],
+        "jobq's producer": lambda pair: pair.row["producer"],
         "Other queue": lambda pair: pair.peer["name"],
         "jobq's rate ÷ the other's": lambda pair: summary.spread(summary.ratios(pair.row, pair.peer), 2),
     }
