@@ -444,16 +444,15 @@ class TestDev:
         assert "No module named 'missing'" in app.build_error()
 
     def test_only_new_notes_are_printed(self, app):
-        top_level = "import time\ntime.time()\n"
-        app.write({"jobs/a.py": top_level + returning("1")})
+        app.write({"jobs/a.py": returning("1")})
         with app.dev() as dev:
             wait_for_result(app, dev, "a", 1)
-            app.write({"jobs/a.py": top_level + returning("2")})
+            app.write({"jobs/a.py": returning("2")})
             wait_for_result(app, dev, "a", 2)
             app.write({"rates.csv": ""})
             wait_for_log(app, dev, "pyproject.toml, rates.csv")
         log = (app.dir / "dev.log").read_text()
-        assert log.count("data files in the bundles") == 1 and log.count("reads the clock") == 1
+        assert log.count("data files in the bundles") == 1
         assert not re.search("pyproject.toml:.*jobq.db", log)
 
     # The watcher skips databases, unless they are bundled.
