@@ -100,7 +100,9 @@ static VARYING: LazyLock<Regex> = LazyLock::new(|| {
     let times = r"\d{4}-\d\d-\d\d[T ][\d:.]+Z?|\d\d:\d\d:\d\d|\b[\d.]+m?s\b( ago)?|\bnow\b";
     let measured = r#"_(ms|bytes)": ?\d+|[\d.]+ [KM]iB|\.tmp\w+"#;
     let authors = r#""(paused_by|by|deployed_by|released_by)": ?"[^"]*"|\bby .*"#;
-    Regex::new(&[ids, times, measured, authors].join("|")).unwrap()
+    // This is null from a change of its schedule until a daemon has seen that change.
+    let planned = r#""next_at": ?(null|"[^"]*")"#;
+    Regex::new(&[ids, times, measured, authors, planned].join("|")).unwrap()
 });
 
 /// A daemon, and an empty directory from which to reach it.
