@@ -1,6 +1,8 @@
 //! `jobq wait`, and what `enqueue --wait` shares with it.
 
 use std::fs;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::net::{TcpListener, TcpStream};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
@@ -9,6 +11,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 use crate::project::TestProject;
+use crate::server::client::Served;
 
 fn project() -> TestProject {
     let project = TestProject::new("");
@@ -149,6 +152,46 @@ fn a_job_that_ended_in_time_is_not_reported_as_unfinished() {
         return;
     }
     panic!("it never waited for the job");
+}
+
+/// Passes one request from `client` to the daemon, and returns a response that also closes the connection.
+fn forward(client: &TcpStream, served: &Served) -> Option<String> {
+    let mut reader = BufReader::new(client);
+    let head: Vec<String> = reader.by_ref().lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
+    let (method, rest) = head.first()?.split_once(' ')?;
+    let (path, _) = rest.split_once(' ')?;
+    let length = head.iter().find_map(|line| line.strip_prefix("content-length: ")).unwrap_or("0");
+    let body = io::read_to_string(reader.take(length.parse().unwrap())).unwrap();
+    let response = served.with_json(method, path, &body);
+    assert_eq!(response.status, 200, "{response:?}");
+    Some(format!("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{}", response.body))
+}
+
+/// A proxy holds back a response in which the job is pending, until the job has ended and the timeout has passed.
+#[test]
+fn the_jobs_are_read_again_after_a_slow_response() {
+    let served = Served::with("", &["echo"]);
+    let id = served.project.enqueue("echo", "1", &["--in", "1h"]);
+    let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = proxy.local_addr().unwrap();
+    std::thread::scope(|scope| {
+        let waiting = scope.spawn(|| {
+            let output = served.project.jobq(&["wait", &id, "--timeout", "1ms", &format!("--url=http://{address}")]);
+            // A connection without a request stops the proxy.
+            TcpStream::connect(address).unwrap();
+            output
+        });
+        for (index, mut client) in proxy.incoming().map(Result::unwrap).enumerate() {
+            let Some(response) = forward(&client, &served) else { break };
+            // The first request only looks up the id. The timeout starts before the second.
+            if index == 1 {
+                assert_eq!(served.project.jobq(&["cancel", &id]).code, 0);
+            }
+            client.write_all(response.as_bytes()).unwrap();
+        }
+        let output = waiting.join().unwrap();
+        assert_eq!(output.code, 101, "{output:?}");
+    });
 }
 
 #[test]
