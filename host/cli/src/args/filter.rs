@@ -10,7 +10,7 @@ use crate::exit::Failure;
 
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct FilterArgs {
-    /// Select jobs in these states (comma-separated or repeated)
+    /// Select jobs in these states (comma-separated or repeated). `suspended` and `stuck` can't be combined with others
     #[arg(long, ignore_case = true, value_delimiter = ',', value_parser = states(&Status::ALL))]
     status: Vec<String>,
     /// Select jobs of this type

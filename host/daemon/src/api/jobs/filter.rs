@@ -110,7 +110,7 @@ impl JobFilter {
         let name = waiting.as_str();
         if self.status.len() > 1 || self.waiting.is_some() {
             let failure = Failure::usage(format!("the status `{name}` can't be combined with other states"));
-            return Err(failure.hint(format!("use `{within}`, which includes the {name} jobs")));
+            return Err(failure.hint(format!("select it on its own, or use `{within}`, which includes those jobs")));
         }
         Ok((vec![within], Some(waiting)))
     }
