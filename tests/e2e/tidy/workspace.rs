@@ -21,18 +21,27 @@ fn the_tests_of_the_queue_do_not_compile_wasmtime() {
     assert!(has_wasmtime("jobq-sandbox") && !has_wasmtime("jobq-queue"));
 }
 
-#[test]
-fn every_build_shares_its_dependencies_with_cargo_test() {
-    let all = packages(&["--workspace"], "normal,dev");
-    let mut others = packages(&["--workspace"], "normal");
+/// The packages of `cargo test` that another build has with different features. `edges` selects which to compare.
+fn compiled_twice(edges: &str) -> Vec<String> {
+    let with_tests = format!("{edges},dev");
+    let all = packages(&["--workspace"], &with_tests);
+    let mut others = packages(&["--workspace"], edges);
     for name in ["jobq-queue", "jobq-sandbox", "jobq-worker", "jobq-config", "jobq-hosting", "jobq-daemon", "jobq"] {
-        others.extend(packages(&["-p", name], "normal,dev"));
+        others.extend(packages(&["-p", name], &with_tests));
     }
     let name = |package: &String| package.rsplit_once(' ').map(|(name, _features)| name.to_owned());
     let differing: BTreeSet<_> = others.difference(&all).map(name).collect();
-    let wanted: Vec<_> = all.iter().filter(|package| differing.contains(&name(package))).collect();
-    assert!(
-        wanted.is_empty(),
-        "these would be compiled twice; enable their features in tools/workspace-hack: {wanted:#?}"
-    );
+    all.into_iter().filter(|package| differing.contains(&name(package))).collect()
+}
+
+#[test]
+fn every_build_shares_its_dependencies_with_cargo_test() {
+    // Macros have their own copy of a package, whose features can hide a difference in the copy that is linked.
+    for edges in ["normal", "normal,no-proc-macro"] {
+        let wanted = compiled_twice(edges);
+        assert!(
+            wanted.is_empty(),
+            "these would be compiled twice; enable their features in tools/workspace-hack: {wanted:#?}"
+        );
+    }
 }
