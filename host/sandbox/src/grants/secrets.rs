@@ -237,7 +237,8 @@ fn longest_prefix_at_end(spelling: &[u8], text: &[u8]) -> usize {
 /// Returns the spellings of a secret that redaction looks for.
 ///
 /// The spellings are the whole value and each of its lines, because stderr is logged line by line. Each is matched both
-/// unchanged and as JSON encoders escape it. The whole value is also matched percent-encoded.
+/// unchanged and as JSON encoders escape it. It is escaped twice if JSON is a string inside other JSON, as a logged
+/// request's body is. The whole value is also matched percent-encoded.
 fn spellings_of(name: &str, value: &str) -> Vec<Spelling> {
     let lines = value.lines().map(str::trim).filter(|line| line.len() >= MIN_SECRET_LEN);
     let mut texts: Vec<String> = Vec::new();
@@ -247,7 +248,9 @@ fn spellings_of(name: &str, value: &str) -> Vec<Spelling> {
         for text in spellings {
             let lower = in_ascii(&text, |unit| format!("\\u{unit:04x}"));
             let upper = in_ascii(&text, |unit| format!("\\u{unit:04X}"));
-            texts.extend([text, lower, upper]);
+            for text in [text, lower, upper] {
+                texts.extend([in_json(&text), text]);
+            }
         }
         // Also match the secret in lower case, because a URL parser converts it to that if it is used in a host name.
         texts.extend([plain.to_owned(), plain.to_ascii_lowercase()]);
@@ -322,6 +325,16 @@ mod tests {
                 redacted.contains("[secret KEY]") && !redacted.contains("a/b") && !redacted.contains("a\\/b"),
                 "{redacted}"
             );
+        }
+    }
+
+    #[test]
+    fn a_secret_is_replaced_in_json_that_is_a_string_inside_json() {
+        let value = "a/b\"c&\u{e9}-long";
+        let secrets = secrets(value);
+        for body in [r#"{"k":"a/b\"c&é-long"}"#, r#"{"k":"a\/b\"c&\u00e9-long"}"#, r#"{"k":"a/b\"c\u0026é-long"}"#] {
+            let logged = serde_json::json!({ "body": body }).to_string();
+            assert_eq!(secrets.redact(logged), r#"{"body":"{\"k\":\"[secret KEY]\"}"}"#);
         }
     }
 
