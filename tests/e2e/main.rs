@@ -54,6 +54,7 @@ const SLOW_ON_POSTGRES: &[&str] = &[
     "daemon::suspects",
     "daemon::versions",
     "deployments::ceiling",
+    "deployments::deadlines",
     "deployments::fleet",
     "deployments::idle",
     "deployments::releases",

@@ -2,6 +2,7 @@
 
 mod ceiling;
 mod command;
+mod deadlines;
 mod fleet;
 mod idle;
 mod interrupted;

@@ -158,6 +158,19 @@ fn suspension_stops_everything_and_loses_nothing() {
 }
 
 #[test]
+fn the_jobs_of_a_suspended_tenant_expire_by_the_deadline_of_its_plan() {
+    let served = start("start_within = '10m'");
+    let acme = served.sign_up("acme");
+    acme.deploy("acme.a", &returning("1"));
+    served.root().expect(200, "PUT", "/v1/tenants/acme", &json!({ "suspended": true }));
+    let long_ago = served.project.instant(1_700_000_000_000);
+    served.project.execute(&format!(
+        "INSERT INTO jobs (id, type, created_at, scheduled_at) VALUES ('late', 'acme.a', {long_ago}, {long_ago})"
+    ));
+    assert_eq!(served.project.await_status("late", "cancelled")["error"], "expired");
+}
+
+#[test]
 fn a_new_plan_applies_to_deployed_types_and_a_missing_one_suspends() {
     let served = start("[plans.small]\nmax_result = '1B'");
     let acme = served.sign_up("acme");

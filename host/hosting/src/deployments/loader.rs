@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
@@ -271,5 +272,9 @@ impl DeploymentLoader for Loader {
     fn external_options(&self, Deployment { version, spec, .. }: &Deployment) -> Result<JobTypeOptions, String> {
         let resolved = Resolved::of(&version.job_type, spec, &self.settings.load());
         resolved.map(|resolved| resolved.options).map_err(|error| error.to_string())
+    }
+
+    fn start_within(&self, Deployment { version, spec, .. }: &Deployment) -> Option<Duration> {
+        DeployedOptions::read(&version.job_type, spec, &self.settings.load()).ok()?.options.start_within
     }
 }

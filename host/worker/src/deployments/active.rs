@@ -58,6 +58,7 @@ struct State {
     outdated: BTreeSet<JobType>,
     backlog: Backlog,
     last_claim: Instant,
+    has_deadlines: bool,
 }
 
 impl DeployedTypes {
@@ -67,6 +68,7 @@ impl DeployedTypes {
             outdated: BTreeSet::new(),
             backlog: Backlog::Unknown,
             last_claim: Instant::now(),
+            has_deadlines: false,
         };
         Self {
             state: Mutex::new(state),
@@ -74,6 +76,15 @@ impl DeployedTypes {
             external: ExternalDeployments::default(),
             outdated: Notify::new(),
         }
+    }
+
+    /// Returns whether a type with a `start_within` had due jobs at the last search for overdue ones.
+    pub(crate) fn has_deadlines(&self) -> bool {
+        self.state.lock().has_deadlines
+    }
+
+    pub(super) fn set_has_deadlines(&self, has_deadlines: bool) {
+        self.state.lock().has_deadlines = has_deadlines;
     }
 
     /// Returns the loaded version of a type.

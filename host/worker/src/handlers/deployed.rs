@@ -1,6 +1,7 @@
 //! The interface between a pool and the code that turns a stored deployment into a handler.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use jobq_queue::{Deployment, StoreError};
@@ -26,6 +27,10 @@ pub trait DeploymentLoader: Send + Sync + 'static {
     ///
     /// Says why its jobs can't be given to external workers.
     fn external_options(&self, deployment: &Deployment) -> Result<JobTypeOptions, String>;
+
+    /// Returns the `start_within` of `deployment` under the current settings, even if its jobs can't run now, as when
+    /// its tenant is suspended. Returns `None` if it has none, or if its settings are invalid.
+    fn start_within(&self, deployment: &Deployment) -> Option<Duration>;
 }
 
 /// Why a deployment wasn't loaded.

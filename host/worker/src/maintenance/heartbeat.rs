@@ -72,8 +72,11 @@ async fn search(pool: &Arc<PoolState>, machine: &mut Heartbeat) {
     let mut has_failed = false;
     // `may_rescue_expired` is false for a while after a clock jump or a stall. Either can make every job look late, so
     // deadlines aren't enforced during that time.
-    if outlook != Outlook::Idle && may_rescue_expired() {
-        has_failed = end_late(pool).await.is_err();
+    if may_rescue_expired() {
+        pool.wakeups.wake_deadlines();
+        if outlook != Outlook::Idle {
+            has_failed = end_late(pool).await.is_err();
+        }
     }
 
     // Call `may_rescue_expired` again, because the calls above may have waited for a locked store. Other daemons
@@ -93,7 +96,7 @@ async fn search(pool: &Arc<PoolState>, machine: &mut Heartbeat) {
 /// Cancels the jobs that have missed their start deadline, and ends the attempts of external workers that have timed
 /// out.
 async fn end_late(pool: &Arc<PoolState>) -> Result<(), StoreError> {
-    reaper::expire(pool).await?;
+    reaper::expire(pool, pool.shared.start_within()).await?;
     let timed_out = attempts::time_out(pool).await;
     timed_out.inspect_err(|error| pool.health.store_failed("check the timeouts of external workers", error))
 }
@@ -104,7 +107,8 @@ async fn outlook(pool: &PoolState) -> Outlook {
     if !pool.leases().all().is_empty() {
         return Outlook::Running;
     }
-    let of_types = if pool.shared.start_within().is_empty() { Outlook::Idle } else { Outlook::Deadlines };
+    let has_deadlines = !pool.shared.start_within().is_empty() || pool.deployed.has_deadlines();
+    let of_types = if has_deadlines { Outlook::Deadlines } else { Outlook::Idle };
     pool.store.outlook().await.map_or(Outlook::Running, |of_jobs| of_jobs.max(of_types))
 }
 

@@ -1,7 +1,10 @@
 //! Ends the attempts of daemons that died or stopped renewing their leases, and cancels jobs that missed their start
 //! deadline.
 
-use jobq_queue::{StoreError, Timestamp};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jobq_queue::{JobType, StoreError, Timestamp};
 
 use crate::state::PoolState;
 
@@ -9,13 +12,12 @@ use crate::state::PoolState;
 const BATCH: usize = 200;
 
 /// Cancels every pending job that has missed its start deadline, including jobs of types that this daemon doesn't
-/// serve.
+/// serve. `start_within` has the deadlines of types, for the jobs without one of their own.
 ///
 /// # Errors
 ///
 /// Returns any error from the store, after logging it.
-pub(crate) async fn expire(pool: &PoolState) -> Result<(), StoreError> {
-    let start_within = pool.shared.start_within();
+pub(crate) async fn expire(pool: &PoolState, start_within: BTreeMap<JobType, Duration>) -> Result<(), StoreError> {
     loop {
         let expired = pool.store.expire(start_within.clone(), BATCH).await;
         let expired = expired

@@ -15,7 +15,7 @@ use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use self::dispatcher::Dispatcher;
 use self::final_flush::final_flush;
 use self::health::{Health, fail_on_panic};
-use crate::deployments::activation;
+use crate::deployments::{activation, deadlines};
 use crate::external::workers::ExternalWorkers;
 use crate::machine::shutdown::{Action, DEREGISTER_TIMEOUT, Event, Shutdown};
 use crate::maintenance::repeated_error::RepeatedError;
@@ -87,6 +87,7 @@ impl Pool {
         spawn(Box::pin(daemon_status::publish(state.clone(), current.clone(), started_at)));
         spawn(Box::pin(versions::record(state.clone())));
         spawn(Box::pin(activation::run(state.clone(), current.clone())));
+        spawn(Box::pin(deadlines::run(state.clone())));
         spawn(Box::pin(upkeep::refresh(state.clone())));
         spawn(Box::pin(upkeep::finish_erasures(state.clone())));
         spawn(Box::pin(requests::watch(state.clone())));

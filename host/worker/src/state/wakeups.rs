@@ -20,12 +20,19 @@ pub(crate) struct Wakeups {
     inbox: mpsc::UnboundedSender<DispatcherMessage>,
     dispatcher: Notify,
     heartbeat: Notify,
+    deadlines: Notify,
     writes: watch::Sender<u64>,
 }
 
 impl Wakeups {
     pub(super) fn new(inbox: mpsc::UnboundedSender<DispatcherMessage>) -> Self {
-        Self { inbox, dispatcher: Notify::new(), heartbeat: Notify::new(), writes: watch::Sender::default() }
+        Self {
+            inbox,
+            dispatcher: Notify::new(),
+            heartbeat: Notify::new(),
+            deadlines: Notify::new(),
+            writes: watch::Sender::default(),
+        }
     }
 
     /// Sends a message to the dispatcher. The message is dropped if the dispatcher has ended.
@@ -59,6 +66,16 @@ impl Wakeups {
 
     pub(crate) fn heartbeat_woken(&self) -> Notified<'_> {
         self.heartbeat.notified()
+    }
+
+    /// Starts a search for the overdue jobs of deployed types. Unlike the other wake-ups, this one is dropped if the
+    /// task is busy, because the clock may jump before the task waits again.
+    pub(crate) fn wake_deadlines(&self) {
+        self.deadlines.notify_waiters();
+    }
+
+    pub(crate) fn deadlines_woken(&self) -> Notified<'_> {
+        self.deadlines.notified()
     }
 
     /// Tells every task that this process or another has written to the queue.
