@@ -44,7 +44,8 @@ const FUNCTION_REFERENCE: usize = 32;
 /// The size of the largest 32-bit memory, in bytes. jobq applies the same limit to 64-bit memories.
 const LARGEST_MEMORY: usize = 4 << 30;
 
-/// The total bytes of guest memory that stay resident between attempts, divided among the slots. See [`keep_resident`].
+/// The total bytes of guest memory that stay resident between attempts, divided among the memories that can be warm.
+/// See [`keep_resident`].
 const RESIDENT_BUDGET: usize = 256 << 20;
 
 /// The number of scripts that can be loaded at once. They have slots of their own, so that loading never waits for
@@ -330,7 +331,7 @@ fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
         .max_core_instance_size(instance_size)
         .table_elements(options.max_table_elements)
         .max_memory_size(options.max_memory)
-        .linear_memory_keep_resident(keep_resident(slots, scan))
+        .linear_memory_keep_resident(keep_resident(slots, pool_shards(), scan))
         .table_keep_resident(64 << 10)
         .async_stack_keep_resident(RESIDENT_STACK)
         // Warm slots keep memory resident, so don't keep extra ones for loading scripts, which is rare.
@@ -346,8 +347,18 @@ fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
 /// returned amount, which is large enough for a typical guest: the Python template writes nearly 1 MiB, and over 2 MiB
 /// with asyncio. If it can't, wasmtime overwrites that many bytes at the start of the memory whether they were used or
 /// not, so the amount is kept small.
-fn keep_resident(slots: u32, scan: bool) -> usize {
-    if scan { (RESIDENT_BUDGET / slots as usize).clamp(1 << 20, 4 << 20) } else { 64 << 10 }
+///
+/// A thread takes memories from its own shard of the pool, even if other shards have warm ones. Over time, each of the
+/// `shards` can therefore gain a warm memory for every slot.
+fn keep_resident(slots: u32, shards: usize, scan: bool) -> usize {
+    let warm_memories = slots as usize * shards;
+    if scan { (RESIDENT_BUDGET / warm_memories).clamp(1 << 20, 4 << 20) } else { 64 << 10 }
+}
+
+/// Returns the number of shards in wasmtime's pool. It can't be configured. wasmtime states the rule at
+/// [`PoolingAllocationConfig::decommit_batch_size`], for a queue that has the same shards.
+fn pool_shards() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from).min(16)
 }
 
 fn setup(error: wasmtime::Error) -> EngineError {
@@ -372,5 +383,11 @@ mod tests {
         assert_matches!(reservations(1_800, LINUX_DEFAULT), [Reservation::Full, ..]);
         assert_matches!(reservations(2_700, LINUX_DEFAULT), [Reservation::OnDemand]);
         assert_matches!(reservations(2_700, None), [Reservation::Full, ..]);
+    }
+
+    #[test]
+    fn the_budget_for_resident_memory_is_shared_by_all_shards() {
+        assert_eq!(keep_resident(32, 1, true), 4 << 20);
+        assert_eq!(keep_resident(32, 4, true) * 32 * 4, RESIDENT_BUDGET);
     }
 }
