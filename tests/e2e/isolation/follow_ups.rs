@@ -82,7 +82,8 @@ fn an_attempt_that_enqueues_too_many_jobs_is_dead_at_once() {
     let project = TestProject::new("[jobs.follow]\nenqueue = ['leaf']");
     let _daemon = project.plugin("follow", "follow").daemon();
     let payload = json!({ "jobs": [{ "type": "leaf" }], "count": 10_001 });
-    let job = project.await_status(&project.enqueue("follow", &payload.to_string(), &[]), "dead");
+    // This takes seconds of CPU time without optimisation, so the default timeout is too short for a busy machine.
+    let job = project.await_status(&project.enqueue("follow", &payload.to_string(), &["--timeout", "5m"]), "dead");
     assert!(job["error"].as_str().unwrap().contains("at most 10000 follow-up jobs"), "{job}");
     assert_eq!(job["attempts"], 1);
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE type = 'leaf'"), 0);
