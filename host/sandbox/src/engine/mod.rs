@@ -355,8 +355,8 @@ fn keep_resident(slots: u32, shards: usize, scan: bool) -> usize {
     if scan { (RESIDENT_BUDGET / warm_memories).clamp(1 << 20, 4 << 20) } else { 64 << 10 }
 }
 
-/// Returns the number of shards in wasmtime's pool. It can't be configured. wasmtime states the rule at
-/// [`PoolingAllocationConfig::decommit_batch_size`], for a queue that has the same shards.
+/// Returns the number of shards in wasmtime's pool. It can't be configured. wasmtime documents the formula under
+/// [`PoolingAllocationConfig::decommit_batch_size`], whose queue is sharded the same way.
 fn pool_shards() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from).min(16)
 }

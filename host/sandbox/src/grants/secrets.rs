@@ -237,8 +237,8 @@ fn longest_prefix_at_end(spelling: &[u8], text: &[u8]) -> usize {
 /// Returns the spellings of a secret that redaction looks for.
 ///
 /// The spellings are the whole value and each of its lines, because stderr is logged line by line. Each is matched both
-/// unchanged and as JSON encoders escape it. It is escaped twice if JSON is a string inside other JSON, as a logged
-/// request's body is. The whole value is also matched percent-encoded.
+/// unchanged and as JSON encoders escape it. Each is also matched double-escaped, as in JSON that is nested in a JSON
+/// string, such as a logged request body. The whole value is also matched percent-encoded.
 fn spellings_of(name: &str, value: &str) -> Vec<Spelling> {
     let lines = value.lines().map(str::trim).filter(|line| line.len() >= MIN_SECRET_LEN);
     let mut texts: Vec<String> = Vec::new();
@@ -249,7 +249,8 @@ fn spellings_of(name: &str, value: &str) -> Vec<Spelling> {
             let lower = in_ascii(&text, |unit| format!("\\u{unit:04x}"));
             let upper = in_ascii(&text, |unit| format!("\\u{unit:04X}"));
             for text in [text, lower, upper] {
-                texts.extend([in_json(&text), text]);
+                let nested = in_json(&text);
+                texts.extend([nested.replace('/', "\\/"), nested, text]);
             }
         }
         // Also match the secret in lower case, because a URL parser converts it to that if it is used in a host name.
@@ -336,6 +337,8 @@ mod tests {
             let logged = serde_json::json!({ "body": body }).to_string();
             assert_eq!(secrets.redact(logged), r#"{"body":"{\"k\":\"[secret KEY]\"}"}"#);
         }
+        // PHP escapes slashes both times.
+        assert_eq!(secrets.redact(r#"a\\\/b\\\"c&\\u00e9-long"#.into()), "[secret KEY]");
     }
 
     #[test]
