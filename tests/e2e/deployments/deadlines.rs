@@ -42,3 +42,18 @@ fn the_overdue_jobs_of_paused_and_external_types_are_cancelled() {
     }
     assert_eq!(served.project.show(&patient)["status"], "pending");
 }
+
+#[test]
+fn a_new_version_shortens_the_deadline_of_a_waiting_job() {
+    let served = start("");
+    let external = |within: &str| json!({ "settings": { "handler": "external", "start_within": within } });
+    served.deploy("acme.a", &external("1d"));
+    served.deploy("acme.marker", &external("10m"));
+    let waiting = add_overdue(&served, "acme.a");
+    // Once this later job has expired, the daemon has read the first version of `acme.a`.
+    served.project.await_status(&add_overdue(&served, "acme.marker"), "cancelled");
+    assert_eq!(served.project.show(&waiting)["status"], "pending");
+
+    served.deploy("acme.a", &external("10m"));
+    served.project.await_status(&waiting, "cancelled");
+}

@@ -78,7 +78,7 @@ impl DeployedTypes {
         }
     }
 
-    /// Returns whether a type with a `start_within` had due jobs at the last search for overdue ones.
+    /// Returns whether the last check found due jobs of a type with a `start_within`.
     pub(crate) fn has_deadlines(&self) -> bool {
         self.state.lock().has_deadlines
     }

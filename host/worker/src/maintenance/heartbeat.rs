@@ -96,7 +96,7 @@ async fn search(pool: &Arc<PoolState>, machine: &mut Heartbeat) {
 /// Cancels the jobs that have missed their start deadline, and ends the attempts of external workers that have timed
 /// out.
 async fn end_late(pool: &Arc<PoolState>) -> Result<(), StoreError> {
-    reaper::expire(pool, pool.shared.start_within()).await?;
+    reaper::expire(pool, || pool.shared.start_within()).await?;
     let timed_out = attempts::time_out(pool).await;
     timed_out.inspect_err(|error| pool.health.store_failed("check the timeouts of external workers", error))
 }

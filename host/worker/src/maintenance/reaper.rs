@@ -12,14 +12,18 @@ use crate::state::PoolState;
 const BATCH: usize = 200;
 
 /// Cancels every pending job that has missed its start deadline, including jobs of types that this daemon doesn't
-/// serve. `start_within` has the deadlines of types, for the jobs without one of their own.
+/// serve. `start_within` is called for each batch. It gives each type's deadline, which applies to jobs that have none
+/// of their own.
 ///
 /// # Errors
 ///
 /// Returns any error from the store, after logging it.
-pub(crate) async fn expire(pool: &PoolState, start_within: BTreeMap<JobType, Duration>) -> Result<(), StoreError> {
+pub(crate) async fn expire(
+    pool: &PoolState,
+    start_within: impl Fn() -> BTreeMap<JobType, Duration>,
+) -> Result<(), StoreError> {
     loop {
-        let expired = pool.store.expire(start_within.clone(), BATCH).await;
+        let expired = pool.store.expire(start_within(), BATCH).await;
         let expired = expired
             .inspect_err(|error| pool.health.store_failed("check for jobs that missed their start deadline", error))?;
         for job in &expired {

@@ -50,6 +50,11 @@ impl SharedSettings {
         limits.is_unlimited() || written.as_ref().is_some_and(|written| written.limits.get(job_type) == Some(&limits))
     }
 
+    /// Returns whether a daemon has stored a lifetime for `job_type` itself, and not only for its pattern.
+    pub(crate) fn has_lifetime(&self, job_type: &JobType) -> bool {
+        self.written.borrow().as_ref().is_some_and(|written| written.retention.by_type.contains_key(job_type.as_str()))
+    }
+
     /// Returns how long after its due time a job may start, for each type that has a limit.
     pub(crate) fn start_within(&self) -> BTreeMap<JobType, Duration> {
         self.written.borrow().as_ref().map(|written| written.start_within.clone()).unwrap_or_default()
