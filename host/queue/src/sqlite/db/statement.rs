@@ -67,7 +67,8 @@ impl<'c> Prepared<'c> {
             return Ok(None);
         }
         let statement = connection.prepare_cached(&table.put_into(&text))?;
-        let columns = statement.column_names().map(str::to_owned).collect();
+        #[allow(clippy::useless_conversion, reason = "older versions of rusqlite return a `Vec`")]
+        let columns = statement.column_names().into_iter().map(str::to_owned).collect();
         Ok(Some(Self { statement, columns, rows, params, uses_now }))
     }
 

@@ -42,7 +42,8 @@ impl Export {
 
     pub(crate) fn columns(&self, table: &str) -> Result<Vec<String>> {
         let sql = self.table.put_into(&format!(r#"SELECT * FROM "{table}" LIMIT 0"#));
-        Ok(self.connection.prepare(&sql)?.column_names().map(str::to_owned).collect())
+        #[allow(clippy::useless_conversion, reason = "older versions of rusqlite return a `Vec`")]
+        Ok(self.connection.prepare(&sql)?.column_names().into_iter().map(str::to_owned).collect())
     }
 
     /// Prepares to read these columns of all rows.
