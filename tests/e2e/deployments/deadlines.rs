@@ -5,14 +5,14 @@ use std::time::Duration;
 use jobq_queue::Timestamp;
 use serde_json::{Value, json};
 
-use super::support::{start, wasm, with};
-use crate::server::client::Served;
+use super::support::{KEY, join, serve, settings, start, wasm, with};
+use crate::project::TestProject;
 
 /// Enqueues a job that has a unique key and has been due for an hour, and returns its id.
-fn add_overdue(served: &Served, job_type: &str) -> String {
+fn add_overdue(project: &TestProject, job_type: &str) -> String {
     let id = format!("late-{job_type}");
-    let due = served.project.instant(Timestamp::now().before(Duration::from_hours(1)).as_millis());
-    served.project.execute(&format!(
+    let due = project.instant(Timestamp::now().before(Duration::from_hours(1)).as_millis());
+    project.execute(&format!(
         "INSERT INTO jobs (id, type, unique_key, created_at, scheduled_at) VALUES ('{id}', '{job_type}', 'k', {due}, {due})"
     ));
     id
@@ -22,6 +22,15 @@ fn component(settings: Value) -> Value {
     with(wasm("echo"), "settings", settings)
 }
 
+fn external(start_within: &str) -> Value {
+    json!({ "settings": { "handler": "external", "start_within": start_within } })
+}
+
+/// Returns a table that overrides the deployment of `job_type`.
+fn table(job_type: &str, start_within: &str) -> String {
+    format!("[jobs.'{job_type}']\nhandler = 'external'\nstart_within = '{start_within}'\n")
+}
+
 #[test]
 fn the_overdue_jobs_of_paused_and_external_types_are_cancelled() {
     let served = start("start_within = '30m'");
@@ -29,14 +38,14 @@ fn the_overdue_jobs_of_paused_and_external_types_are_cancelled() {
     served.deploy("acme.inherited", &component(json!({})));
     served.deploy("acme.patient", &component(json!({ "start_within": "10m" })));
     served.deploy("acme.patient", &component(json!({ "start_within": "1d" })));
-    served.deploy("acme.worker", &json!({ "settings": { "handler": "external", "start_within": "10m" } }));
+    served.deploy("acme.worker", &external("10m"));
     for job_type in ["acme.own", "acme.inherited", "acme.patient"] {
         assert_eq!(served.acme("POST", &format!("/v1/types/{job_type}/pause"), &json!({})).status, 200);
     }
 
-    let patient = add_overdue(&served, "acme.patient");
+    let patient = add_overdue(&served.project, "acme.patient");
     for job_type in ["acme.own", "acme.inherited", "acme.worker"] {
-        let id = add_overdue(&served, job_type);
+        let id = add_overdue(&served.project, job_type);
         assert_eq!(served.project.await_status(&id, "cancelled")["error"], "expired");
         assert_eq!(served.acme("POST", "/v1/jobs", &json!({ "type": job_type, "key": "k" })).status, 201);
     }
@@ -46,14 +55,46 @@ fn the_overdue_jobs_of_paused_and_external_types_are_cancelled() {
 #[test]
 fn a_new_version_shortens_the_deadline_of_a_waiting_job() {
     let served = start("");
-    let external = |within: &str| json!({ "settings": { "handler": "external", "start_within": within } });
     served.deploy("acme.a", &external("1d"));
     served.deploy("acme.marker", &external("10m"));
-    let waiting = add_overdue(&served, "acme.a");
+    let waiting = add_overdue(&served.project, "acme.a");
     // Once this later job has expired, the daemon has read the first version of `acme.a`.
-    served.project.await_status(&add_overdue(&served, "acme.marker"), "cancelled");
+    served.project.await_status(&add_overdue(&served.project, "acme.marker"), "cancelled");
     assert_eq!(served.project.show(&waiting)["status"], "pending");
 
     served.deploy("acme.a", &external("10m"));
+    served.project.await_status(&waiting, "cancelled");
+}
+
+#[test]
+fn the_deadline_of_a_deployment_applies_again_once_its_table_is_gone() {
+    let served = start("");
+    served.deploy("acme.patient", &external("1d"));
+    served.deploy("acme.urgent", &external("10m"));
+    served.reload(&[settings(""), table("acme.patient", "10m"), table("acme.urgent", "1d")].concat());
+    served.daemon.stop();
+
+    served.project.configure(&settings(""));
+    let served = serve(served.project, KEY);
+    let patient = add_overdue(&served.project, "acme.patient");
+    served.project.await_status(&add_overdue(&served.project, "acme.urgent"), "cancelled");
+    assert_eq!(served.project.show(&patient)["status"], "pending");
+}
+
+#[test]
+fn the_table_of_another_daemon_decides_the_deadline_for_as_long_as_it_runs() {
+    let first = TestProject::new("");
+    let served = join(&first, "");
+    served.deploy("acme.a", &external("10m"));
+    served.deploy("acme.marker", &external("10m"));
+    let other = join(&first, &table("acme.a", "1d"));
+    // A reload makes this daemon compare its settings with the queue's.
+    assert_eq!(served.project.reload().code, 0);
+
+    let waiting = add_overdue(&first, "acme.a");
+    served.project.await_status(&add_overdue(&first, "acme.marker"), "cancelled");
+    assert_eq!(served.project.show(&waiting)["status"], "pending");
+
+    other.daemon.stop();
     served.project.await_status(&waiting, "cancelled");
 }

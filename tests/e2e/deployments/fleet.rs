@@ -6,19 +6,9 @@ use std::time::Duration;
 use jobq_harness::eventually;
 use serde_json::json;
 
-use super::support::{KEY, result_of, serve, settings};
+use super::support::{join, result_of};
 use super::versions::marked;
 use crate::project::TestProject;
-use crate::server::client::Served;
-
-const RETRIES: &str = "max_attempts = 100\nbackoff = { base = '0s', max = '0s' }\n";
-
-/// Starts a daemon with a directory of its own, on the queue of `first`.
-fn join(first: &TestProject, more_settings: &str) -> Served {
-    let queue = format!("[queue]\ndatabase = {:?}\n", first.path("jobq.db").display().to_string());
-    let settings = settings("").replace("max_attempts = 1\n", RETRIES);
-    serve(TestProject::at(first.server.clone(), &[&queue, more_settings, &settings].concat()), KEY)
-}
 
 #[test]
 fn another_daemon_never_runs_a_new_job_on_an_old_version() {

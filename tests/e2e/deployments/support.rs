@@ -14,6 +14,8 @@ use crate::server::client::{Response, Served, token};
 
 pub(crate) const KEY: &str = "1111111111111111111111111111111111111111111111111111111111111111";
 
+const RETRIES: &str = "max_attempts = 100\nbackoff = { base = '0s', max = '0s' }\n";
+
 /// Returns the settings. `ceiling` continues the table `[jobs."acme.*"]`.
 pub(crate) fn settings(ceiling: &str) -> String {
     let roles = "'deploy', 'enqueue', 'read', 'operate'";
@@ -40,6 +42,13 @@ pub(crate) fn serve(project: TestProject, key: &str) -> Served {
     compile_engine();
     let daemon = project.daemon_with(&[("JOBQ_SERVER__LISTEN", "127.0.0.1:0"), ("JOBQ_SECRET_KEY", key)]);
     Served::by(project, daemon)
+}
+
+/// Starts a daemon with a directory of its own, on the queue of `first`.
+pub(super) fn join(first: &TestProject, more_settings: &str) -> Served {
+    let queue = format!("[queue]\ndatabase = {:?}\n", first.path("jobq.db").display().to_string());
+    let settings = settings("").replace("max_attempts = 1\n", RETRIES);
+    serve(TestProject::at(first.server.clone(), &[&queue, more_settings, &settings].concat()), KEY)
 }
 
 /// Returns a deployment whose handler returns `expression`.

@@ -1,7 +1,8 @@
 //! Decides which of the settings that daemons share a daemon writes to the queue: schedules, limits and lifetimes.
 //!
 //! Of the running daemons that define a setting, the last to load wins. If none of them is running, the stored setting
-//! stays, because its daemon may be restarting. Only a reload that takes a setting away removes it.
+//! stays, because its daemon may be restarting. Only a reload that takes a setting away removes it, or a deployment
+//! that takes the place of its file or table.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,6 +20,8 @@ pub(crate) struct Stored {
     pub(crate) schedules: Vec<Schedule>,
     pub(crate) types: TypeStates,
     pub(crate) lifetimes: BTreeMap<TypePattern, Lifetime>,
+    /// The types that have one of these lifetimes, although this daemon runs them from a deployment.
+    pub(crate) deployed: Vec<JobType>,
 }
 
 /// A daemon's settings, as it has announced them to the others.
@@ -46,7 +49,8 @@ pub(crate) struct Plan {
     pub(crate) removed_schedules: Vec<String>,
     pub(crate) limits: Vec<(JobType, TypeLimits)>,
     pub(crate) lifetimes: BTreeMap<TypePattern, Lifetime>,
-    /// Whether a daemon that loaded later keeps one of this daemon's settings from being in effect.
+    pub(crate) removed_lifetimes: Vec<JobType>,
+    /// Whether another daemon keeps one of this daemon's settings from being in effect.
     pub(crate) is_overruled: bool,
     /// Describes each stored setting that stays, although this daemon's settings differ.
     pub(crate) warnings: BTreeSet<String>,
@@ -62,6 +66,7 @@ impl Member<'_> {
         }
         self.plan_limits(&stored.types, &mut plan);
         self.plan_lifetimes(&stored.lifetimes, &mut plan);
+        self.plan_removed_lifetimes(&stored.deployed, &mut plan);
         plan
     }
 
@@ -117,7 +122,7 @@ impl Member<'_> {
             }
             if let Some(job_type) = self.dropped(name) {
                 plan.limits.push((job_type.clone(), TypeLimits::default()));
-            } else if served_types(&self.own.report).any(|served| served == name) {
+            } else if serves(&self.own.report, name) {
                 let message = format!(
                     "`{name}` keeps its limits ({}), although no running daemon defines them; to remove them, add an \
                      empty {} to the settings",
@@ -150,9 +155,20 @@ impl Member<'_> {
             if stored.get(name) == Some(&lifetime) {
                 continue;
             }
-            match self.winner(|daemon| served_types(daemon).any(|served| served == name)) {
+            match self.winner(|daemon| serves(daemon, name)) {
                 Some(winner) => plan.overrule(&format!("the retention and `start_within` of `{name}`"), winner),
                 None => _ = plan.lifetimes.insert(types, lifetime),
+            }
+        }
+    }
+
+    /// A file or a table overrides the lifetime of a deployment only while a daemon that has it is running.
+    fn plan_removed_lifetimes(&self, deployed: &[JobType], plan: &mut Plan) {
+        for job_type in deployed {
+            if self.others.iter().any(|daemon| serves(daemon, job_type.as_str())) {
+                plan.is_overruled = true;
+            } else if !serves(&self.own.report, job_type.as_str()) {
+                plan.removed_lifetimes.push(job_type.clone());
             }
         }
     }
@@ -201,6 +217,10 @@ pub(crate) fn defined_limits(
         }
     }
     defined
+}
+
+fn serves(daemon: &Daemon, name: &str) -> bool {
+    served_types(daemon).any(|served| served == name)
 }
 
 /// Returns the types that `daemon` has a working handler for. Deployed types come and go, so their pattern stands for

@@ -14,6 +14,7 @@ use crate::machine::shared_settings::{Announced, Member, Plan, Stored, served_ty
 use crate::retry::retry_transient;
 use crate::state::PoolState;
 use crate::state::shared_settings::Written;
+use crate::{HandlerSource, WorkerOptions};
 
 /// How often a daemon that is overruled checks whether the other daemon has died, which nothing announces.
 const OVERRULED_INTERVAL: Duration = Duration::from_secs(10);
@@ -59,10 +60,12 @@ async fn reconcile(
     previous: Option<&Announced>,
 ) -> Result<(Plan, BTreeMap<TypePattern, Lifetime>), StoreError> {
     // The daemons are read last. Whoever has written the stored settings has announced itself before, and is included.
+    let lifetimes = pool.store.lifetimes().await?;
     let stored = Stored {
         schedules: pool.store.schedules().await?.all,
         types: pool.store.types().await?,
-        lifetimes: pool.store.lifetimes().await?,
+        deployed: deployed_types(pool, &announced.options, &lifetimes).await?,
+        lifetimes,
     };
     let mut others = pool.store.daemons().await?;
     others.retain(|daemon| daemon.worker != pool.worker.as_str() && daemon.is_running(pool.store.now()));
@@ -75,7 +78,29 @@ async fn reconcile(
     }
     let mut lifetimes = stored.lifetimes;
     lifetimes.extend(plan.lifetimes.clone());
+    for job_type in &plan.removed_lifetimes {
+        lifetimes.remove(job_type.as_str());
+    }
     Ok((plan, lifetimes))
+}
+
+/// Returns the types with one of these `lifetimes` that this daemon runs from a deployment.
+async fn deployed_types(
+    pool: &PoolState,
+    options: &WorkerOptions,
+    lifetimes: &BTreeMap<TypePattern, Lifetime>,
+) -> Result<Vec<JobType>, StoreError> {
+    let mut deployed = Vec::new();
+    for job_type in lifetimes.keys().filter_map(|types| JobType::parse(types.as_str()).ok()) {
+        let name = job_type.as_str();
+        if options.types.includes(name)
+            && options.job_types.resolve(name).handler(&*pool.handlers) == HandlerSource::Deployment
+            && !pool.store.deployed_versions(job_type.clone()).await?.is_empty()
+        {
+            deployed.push(job_type);
+        }
+    }
+    Ok(deployed)
 }
 
 async fn write(pool: &PoolState, plan: &Plan) -> Result<(), StoreError> {
@@ -87,6 +112,9 @@ async fn write(pool: &PoolState, plan: &Plan) -> Result<(), StoreError> {
     }
     if !plan.lifetimes.is_empty() {
         pool.store.set_lifetimes(plan.lifetimes.clone()).await?;
+    }
+    for job_type in &plan.removed_lifetimes {
+        pool.store.forget_lifetime(job_type.clone()).await?;
     }
     if !plan.schedules.is_empty() || !plan.removed_schedules.is_empty() {
         log_changes(&pool.store.set_schedules(plan.schedules.clone(), plan.removed_schedules.clone()).await?);

@@ -148,6 +148,12 @@ impl State {
         Ok(ticked)
     }
 
+    fn forget_lifetime(&mut self, job_type: &JobType) {
+        if self.table.lifetimes.remove(job_type.as_str()).is_some() {
+            self.daemons.revise_shared_settings();
+        }
+    }
+
     fn run_long_poll(&mut self, now: Timestamp) {
         if let Some(long_poll) = self.long_poll.take()
             && let Some((claim, reply)) = long_poll.take()
@@ -683,6 +689,10 @@ impl Maintenance for MemoryStore {
         })
     }
 
+    async fn forget_lifetime(&self, job_type: JobType) -> Result<(), StoreError> {
+        self.write(|state, _| state.forget_lifetime(&job_type))
+    }
+
     async fn record_backlog(&self, backlog: Vec<TypeOverview>) -> Result<(), StoreError> {
         self.write(|state, now| state.table.activity.record_backlog(&backlog, now))
     }
@@ -749,9 +759,7 @@ impl Deployments for MemoryStore {
         self.write_for(context, |state, now| {
             state.table.check_release(&release, &state.daemons.running(now))?;
             for version in &release.versions {
-                if state.table.lifetimes.remove(version.job_type.as_str()).is_some() {
-                    state.daemons.revise_shared_settings();
-                }
+                state.forget_lifetime(&version.job_type);
             }
             Ok(state.table.release(release, &context.author, now))
         })

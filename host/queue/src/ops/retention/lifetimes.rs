@@ -46,7 +46,7 @@ pub(crate) async fn set(tx: &dyn Tx, lifetimes: &BTreeMap<TypePattern, Lifetime>
     daemons::revise_shared_settings(tx).await
 }
 
-/// Deletes the lifetime that `job_type` had as a file, which would otherwise hide that of its pattern.
+/// Deletes the lifetime that `job_type` had as a file or a table, which would otherwise hide that of its pattern.
 pub(crate) async fn forget(tx: &dyn Tx, job_type: &JobType) -> Result<()> {
     if tx.execute(DELETE, &[job_type]).await? > 0 {
         daemons::revise_shared_settings(tx).await?;
