@@ -68,11 +68,13 @@ pub(super) fn project() -> (TestProject, FixtureJobs) {
             now + 3 * HOUR + HOUR / 2
         ),
     );
+    // A lease that ends much later than its rules allow counts as expired.
     set(
         &jobs.running,
         &format!(
-            "status = 'running', lease = 1, lease_until = {}, started_at = {}, worker = 'daemon-1', \
-             progress_percent = 40, progress_message = '12 of 30 pages'",
+            "status = 'running', lease = 1, rules = '{{\"lease\": {}}}', lease_until = {}, started_at = {}, \
+             worker = 'daemon-1', progress_percent = 40, progress_message = '12 of 30 pages'",
+            21 * DAY,
             now + 20 * DAY + DAY / 2,
             half_past(3)
         ),
