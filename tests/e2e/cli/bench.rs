@@ -14,7 +14,7 @@ fn bench(project: &TestProject, args: &[&str]) -> Command {
     project.command(&[&["bench"], args].concat())
 }
 
-#[test]
+#[gate_test]
 fn throughput_is_reported_with_its_floors() {
     let project = TestProject::new("[worker]\nconcurrency = 3");
     let report = report(bench(&project, &["throughput", "--jobs", "300", "--outstanding", "16", "--batch", "7"]));

@@ -171,14 +171,14 @@ fn assert_same(outputs: impl Iterator<Item = (String, String, String)>) {
     assert!(reports.is_empty(), "{}", reports.join("\n\n"));
 }
 
-#[test]
+#[gate_test]
 fn reading_gives_the_same_output() {
     let queue = Queue::start();
     let lines = READS.iter().flat_map(|line| [(*line).to_owned(), format!("{line} -o json")]);
     assert_same(lines.map(|line| (line.clone(), queue.locally(&line), queue.remotely(&line))));
 }
 
-#[test]
+#[gate_test]
 fn changes_give_the_same_output_and_the_same_queue() {
     for format in ["table", "json"] {
         let first = Queue::start();

@@ -2,7 +2,7 @@
 
 use crate::project::TestProject;
 
-#[test]
+#[gate_test]
 fn every_job_of_the_demo_ends_as_expected() {
     let project = TestProject::new("this is no settings file, and the demo does not read it");
     let output = project.jobq(&["demo"]);

@@ -50,7 +50,7 @@ fn a_deployment_of_0_3_0_keeps_its_secret_its_schedule_and_its_waiting_job() {
     finish_deployed_job(&restore("0.3.0", "deployed"));
 }
 
-#[test]
+#[gate_test]
 fn the_jobs_of_0_4_0_finish() {
     finish_jobs(&restore("0.4.0", "jobs"));
 }

@@ -111,7 +111,7 @@ fn a_plugin_whose_settings_are_rejected_waits_and_no_other_does() {
     }
 }
 
-#[test]
+#[gate_test]
 fn a_change_that_a_truncated_file_could_make_needs_a_request() {
     let pinned = format!("[jobs.p]\ndigest = 'sha256:{}'\n", guest_digest("noop"));
     let scoped = token("types = ['a']");

@@ -22,7 +22,7 @@ fn project_with_own_cache() -> TestProject {
     project
 }
 
-#[test]
+#[gate_test]
 fn a_compiler_that_is_killed_breaks_one_version_of_one_file() {
     let project = project_with_own_cache();
     project.plugin("e", "echo");
@@ -39,7 +39,7 @@ fn a_compiler_that_is_killed_breaks_one_version_of_one_file() {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn the_old_version_keeps_its_settings_while_the_new_one_compiles() {
     let project = project_with_own_cache();
     let configure = |colour: &str| {
@@ -102,7 +102,7 @@ fn an_interrupted_command_ends_its_compiler() {
     await_end_of(compiler);
 }
 
-#[test]
+#[gate_test]
 fn a_daemon_never_compiles_with_an_executable_that_replaced_its_own() {
     let project = project_with_own_cache();
     let copy = project.path("jobq");
@@ -131,7 +131,7 @@ fn a_daemon_never_compiles_with_an_executable_that_replaced_its_own() {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn a_cached_plugin_serves_while_every_compiler_is_busy() {
     let project = project_with_own_cache();
     project.plugin("cached", "echo");
@@ -238,7 +238,7 @@ fn a_changed_component_takes_intact_functions_from_the_cache() {
     assert_eq!(functions().len(), 2, "what was damaged was compiled again");
 }
 
-#[test]
+#[gate_test]
 fn a_component_that_takes_too_much_memory_or_time_to_compile_names_the_limit() {
     let project = TestProject::new("");
     project.plugin_bytes("large", &with_functions(MANY));

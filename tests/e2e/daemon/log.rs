@@ -32,7 +32,7 @@ fn a_dead_job_is_a_warning_and_a_failed_attempt_is_not() {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn a_flood_of_dead_jobs_is_counted() {
     let project = TestProject::new("[defaults]\nmax_attempts = 1\n");
     project.plugin("answers", "answers");

@@ -196,7 +196,7 @@ fn finished_jobs_are_deleted_after_their_retention_and_others_are_kept() {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn jobs_claimed_ahead_of_a_long_job_are_unclaimed_without_a_trace() {
     let project = TestProject::new("[worker]\nconcurrency = 1\n");
     project.plugin("sleep", "sleep");

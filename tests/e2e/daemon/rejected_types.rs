@@ -30,7 +30,7 @@ fn both(colour: &str, mistake: &str) -> String {
     format!("[jobs.good]\n{env}\n[jobs.bad]\n{env}\n{mistake}\n")
 }
 
-#[test]
+#[gate_test]
 fn at_start_up_the_type_stays_out_of_service_until_it_is_corrected() {
     for (mistake, message) in MISTAKES {
         let project = project(&both("red", mistake));

@@ -96,7 +96,7 @@ fn files_that_cannot_be_plugins_are_reported_and_block_nothing() {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn daemons_share_a_cache() {
     let homes = [TestProject::new(""), TestProject::new("")];
     let cache = homes[0].path("cache");

@@ -171,7 +171,7 @@ fn crashes_of_different_daemons_add_up() {
     assert!(job["error"].as_str().unwrap().contains("(SIGILL): it was running during 3 crashes"), "{job}");
 }
 
-#[test]
+#[gate_test]
 fn kills_and_traps_make_no_suspects() {
     let mut it = Supervisor::new();
     it.project.plugin("trap", "panic");

@@ -87,7 +87,7 @@ fn remove_hang(queue: &TestProject) {
     }
 }
 
-#[test]
+#[gate_test]
 fn a_daemon_that_is_killed_at_any_write_stores_nothing() {
     let laptop = laptop();
     let mut served = start();

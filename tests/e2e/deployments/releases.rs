@@ -31,7 +31,7 @@ fn names(list: &Value, field: &str) -> Vec<String> {
     list.as_array().unwrap().iter().map(|item| item[field].as_str().unwrap().to_owned()).collect()
 }
 
-#[test]
+#[gate_test]
 fn a_rollback_restores_what_a_release_changed_and_removes_what_it_added() {
     let served = start("");
     let project = project(GOOD);

@@ -55,7 +55,7 @@ fn a_redeployment_keeps_all_secrets_or_those_that_it_names() {
     served.try_deploy("acme.b", &measuring(json!({ "TWO": true }))).refusal(400, "bad_request", &["secrets.TWO"]);
 }
 
-#[test]
+#[gate_test]
 fn without_the_key_secrets_are_refused_and_jobs_wait() {
     let served = start("");
     served.deploy("acme.a", &measuring(json!({ "ONE": VALUE })));

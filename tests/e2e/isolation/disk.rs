@@ -49,7 +49,7 @@ fn concurrent_writers_leave_the_reserve() {
     assert_reserve_is_kept("size=64m", filler);
 }
 
-#[test]
+#[gate_test]
 fn empty_files_leave_some_inodes() {
     let filler = "(loop (br_if 0 (i32.eqz (call $path_create_directory [3] (call $name))))) unreachable";
     assert_reserve_is_kept("size=1g,nr_inodes=5000", filler);

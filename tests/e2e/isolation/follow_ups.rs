@@ -51,7 +51,7 @@ fn a_fork_bomb_stops_growing() {
     assert!(count("jobs__logs WHERE message LIKE '%`follow_ups.max_pending` allows (20)%'") > 0);
 }
 
-#[test]
+#[gate_test]
 fn a_successor_and_finite_fan_out_ignore_the_backlog() {
     let project = TestProject::new(
         "[defaults]\nfollow_ups = { max_pending = 0 }\n[jobs.again]\nenqueue = ['again']\n[jobs.follow]\nenqueue = ['leaf']",
@@ -77,7 +77,7 @@ fn options_and_dependencies_are_limited() {
     }
 }
 
-#[test]
+#[gate_test]
 fn an_attempt_that_enqueues_too_many_jobs_is_dead_at_once() {
     let project = TestProject::new("[jobs.follow]\nenqueue = ['leaf']");
     let _daemon = project.plugin("follow", "follow").daemon();

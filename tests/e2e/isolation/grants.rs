@@ -41,7 +41,7 @@ fn assert_refused(project: &TestProject, expected: &str) {
     assert_refused_for("a", project, expected);
 }
 
-#[test]
+#[gate_test]
 fn a_grant_of_private_files_is_refused() {
     let header = "http = [{ origin = 'https://example.com', headers = { X = { file = 'keys/api' } } }]";
     for (dir, more, expected) in [

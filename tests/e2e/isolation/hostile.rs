@@ -176,11 +176,15 @@ fn nested_components(depth: usize) -> Vec<u8> {
     })
 }
 
-/// Defines a test for each `name: check;`. With `name[builder]: check;`, a slow test builds the same guest for
-/// WASI 0.3, with `async_handler` in place of `builder`.
+/// Defines a test for each `name: check;`. All but the first are gate tests. With `name[builder]: check;`, a slow test
+/// builds the same guest for WASI 0.3, with `async_handler` in place of `builder`.
 macro_rules! attacks {
-    ($($name:ident $([$builder:ident])?: $check:expr;)+) => {$(
-        #[test]
+    ($name:ident $([$builder:ident])?: $check:expr; $($others:tt)*) => {
+        attacks!(#[test] $name $([$builder])?: $check;);
+        attacks!(#[gate_test] $($others)*);
+    };
+    (#[$tier:meta] $($name:ident $([$builder:ident])?: $check:expr;)*) => {$(
+        #[$tier]
         fn $name() {
             $check;
         }
@@ -194,7 +198,7 @@ macro_rules! attacks {
                 $check;
             }
         })?
-    )+};
+    )*};
 }
 
 // Declared here, so that it can use the macro.

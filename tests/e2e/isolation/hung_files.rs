@@ -41,12 +41,12 @@ fn assert_contained(guest: &[u8]) {
     arena.await_baseline();
 }
 
-#[test]
+#[gate_test]
 fn a_component_blocks_only_the_threads_of_its_type() {
     assert_contained(&handler("", "(call $open ['file'])"));
 }
 
-#[test]
+#[gate_test]
 fn a_preview1_program_blocks_only_the_threads_of_its_type() {
     assert_contained(&program("", "(call $open ['file'])"));
 }

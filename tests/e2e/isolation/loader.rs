@@ -35,7 +35,7 @@ pub(super) fn unused_module(fields: &str) -> String {
     format!("(core module (func) {fields})")
 }
 
-#[test]
+#[gate_test]
 fn a_small_file_cannot_take_much_memory_or_disk() {
     let arena = Arena::start("");
     let attacks = [

@@ -19,7 +19,7 @@ fn result(project: &TestProject, job_type: &str, payload: &Value) -> String {
     )
 }
 
-#[test]
+#[gate_test]
 fn the_daemons_own_address_is_refused_while_it_has_no_tokens() {
     let Served { project, mut daemon, address } = Served::with("", &["http", "http_send", "tcp"]);
     let peers =
@@ -84,7 +84,7 @@ fn secret_headers_reach_the_origin_but_not_the_guest() {
     assert!(!environment.contains("Authorization") && !(environment + &daemon.log()).contains("hunter2"));
 }
 
-#[test]
+#[gate_test]
 fn padded_chunks_of_a_response_are_not_kept_in_memory() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::support::project;
 
-#[test]
+#[gate_test]
 fn the_engine_behaves_as_node_does() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../guest-sdk/js/engine/tests");
     let project = project("timeout = \"5m\"\n");

@@ -44,7 +44,7 @@ fn a_promise_that_can_never_settle_fails_the_attempt() {
     assert!(error.contains("can never settle"), "{error}");
 }
 
-#[test]
+#[gate_test]
 fn a_missing_feature_says_what_it_is() {
     for (code, message) in [
         ("net.createServer()", "node:net.createServer is not available in the sandbox"),

@@ -37,20 +37,20 @@ fn assert_continues(project: &TestProject, limit: &str) -> String {
     id
 }
 
-#[test]
+#[gate_test]
 fn a_hundred_steps_outlast_the_timeout() {
     let project = flow_with("timeout = '5s'", &in_steps(100, "await new Promise((done) => setTimeout(done, 55))"));
     assert_continues(&project, "`timeout`");
 }
 
-#[test]
+#[gate_test]
 fn steps_outlast_the_fuel_with_and_without_a_daemon() {
     let project = flow_with("fuel = 300_000_000", &in_steps(30, "for (let i = 0; i < 100_000; i++);"));
     assert_continues(&project, "`fuel`");
     assert_eq!(project.attempt("flow.js", "{}").result(), 0);
 }
 
-#[test]
+#[gate_test]
 fn steps_outlast_the_limit_on_writes() {
     let work = "(await import('node:fs')).writeFileSync('/tmp/part', 'x'.repeat(100_000))";
     assert_continues(&flow_with("max_write = '1MiB'", &in_steps(20, work)), "`max_write`");

@@ -114,7 +114,7 @@ fn a_job_that_died_of_a_step_completes_after_a_fix_and_a_plain_retry() {
     assert_eq!(steps(&project.await_status(&id, "completed")), ["charge finished", "ship finished"]);
 }
 
-#[test]
+#[gate_test]
 fn steps_behind_a_limiter_are_not_repeated_because_others_fail() {
     let project = flow(
         "const items = Array.from({ length: 100 }, (_, item) => item)

@@ -265,7 +265,7 @@ fn arguments(job: &Value) -> Vec<String> {
     arguments
 }
 
-#[test]
+#[gate_test]
 fn every_caller_is_held_to_every_rule() {
     let queue = Queue::start("");
     let mut violations: Vec<String> = RULES.iter().flat_map(|rule| queue.violations(rule)).collect();
@@ -274,7 +274,7 @@ fn every_caller_is_held_to_every_rule() {
     assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
-#[test]
+#[gate_test]
 fn whoever_replaces_a_child_takes_it_from_its_waiting_parent() {
     let queue = Queue::start("");
     let project = &queue.served.project;

@@ -21,7 +21,7 @@ fn concurrent_bodies_of_tiny_values_take_bounded_memory() {
     assert!(grown < 200, "{grown} MiB");
 }
 
-#[test]
+#[gate_test]
 fn jobs_dependencies_and_errors_of_a_request_are_limited() {
     let served = Served::with(SETTINGS, &[]);
     let post = |body: &str| served.send("POST", "/v1/jobs/bulk", &[LINES], body);

@@ -60,7 +60,7 @@ fn on_a_disk_of(size: &str, project: TestProject) -> Served {
     Served::by(project, daemon)
 }
 
-#[test]
+#[gate_test]
 fn clients_cannot_fill_the_disk_so_far_that_jobs_cannot_finish_or_be_deleted() {
     let project = TestProject::new("");
     project.plugin("echo", "echo");
@@ -85,7 +85,7 @@ fn clients_cannot_fill_the_disk_so_far_that_jobs_cannot_finish_or_be_deleted() {
     eventually("room for a job", || (served.post("/v1/jobs", &job).status == 201).then_some(()));
 }
 
-#[test]
+#[gate_test]
 fn results_cannot_fill_the_disk_so_far_that_nothing_can_be_deleted() {
     let project = TestProject::new("");
     project.plugin("echo", "echo");
@@ -218,7 +218,7 @@ fn cancelling_large_jobs_does_not_fill_the_disk() {
     assert!(served.free_bytes() > 2 << 20);
 }
 
-#[test]
+#[gate_test]
 fn deleting_a_job_frees_room_although_it_is_larger_than_the_room_that_is_left() {
     let served = with_a_paused_tenant();
     let id = enqueue(&served, "");

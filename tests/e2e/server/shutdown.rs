@@ -55,7 +55,7 @@ fn a_daemon_that_stops_claims_nothing_but_serves_everything_else() {
     assert!(gone.code == 1 && gone.stderr.contains("no response from a daemon at"), "{gone:?}");
 }
 
-#[test]
+#[gate_test]
 fn a_paused_daemon_claims_nothing_whichever_daemon_is_asked() {
     let served = Served::with("", &["echo"]);
     let mut other = served.project.daemon();

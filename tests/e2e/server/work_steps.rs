@@ -151,7 +151,7 @@ fn a_worker_can_abort_a_job_that_it_has_suspended() {
     assert_eq!((&job["status"], &job["error"]), (&json!("dead"), &json!("a query resumed it")));
 }
 
-#[test]
+#[gate_test]
 fn an_abort_is_not_lost_if_it_races_with_the_suspension() {
     let served = Served::external("");
     let wait = json!({ "waits": [{ "name": "go" }] });

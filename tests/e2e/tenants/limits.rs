@@ -84,7 +84,7 @@ fn only_the_operator_can_deploy_an_asynchronous_component() {
     }
 }
 
-#[test]
+#[gate_test]
 fn webassembly_needs_a_plan_that_allows_it_and_must_fit_into_memory() {
     let served = start("[plans.pro]\nwasm = true\nmemory = '8MiB'");
     let acme = served.sign_up("acme");
@@ -156,7 +156,7 @@ fn a_loop_without_calls_is_billed_whether_it_times_out_or_its_job_is_deleted() {
     eventually("the deleted job's run time", || (acme.usage("run_ms") > before).then_some(()));
 }
 
-#[test]
+#[gate_test]
 fn a_quiet_tenants_job_starts_within_one_turn_of_each_busy_tenant() {
     const BUSY: usize = 16;
     const SLOTS: usize = 4;

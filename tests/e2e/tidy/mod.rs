@@ -9,6 +9,7 @@ mod workspace;
 use std::fs;
 
 use jobq_harness::repository;
+use regex::Regex;
 use walkdir::{DirEntry, WalkDir};
 
 /// The Rust files below a directory of the repository: the path relative to that directory, and the text.
@@ -91,14 +92,15 @@ fn the_tests_of_the_invariants_and_guarantees_exist() {
 }
 
 #[test]
-fn the_tests_of_the_invariants_are_in_the_gate() {
+fn cargo_test_runs_the_tests_of_the_invariants() {
     let listed = read("tests/INVARIANTS.md");
     let files = ["tests", "host/queue/tests", "host/sandbox/tests"].map(sources).concat();
-    let marked = files.iter().flat_map(|(_, code)| code.split("\n#[slow_test").skip(1));
-    let mut slow: Vec<&str> = marked.filter_map(|code| code.split_once("fn ")?.1.split('(').next()).collect();
-    assert!(!slow.is_empty());
-    slow.retain(|name| listed.contains(&format!("::{name}`")));
-    assert!(slow.is_empty(), "INVARIANTS.md names slow tests, which the gate doesn't run: {slow:?}");
+    let attribute = Regex::new(r"\n#\[(gate|slow)_test").unwrap();
+    let marked = files.iter().flat_map(|(_, code)| attribute.split(code).skip(1));
+    let mut ignored: Vec<&str> = marked.filter_map(|code| code.split_once("fn ")?.1.split('(').next()).collect();
+    assert!(!ignored.is_empty());
+    ignored.retain(|name| listed.contains(&format!("::{name}`")));
+    assert!(ignored.is_empty(), "INVARIANTS.md names tests that `cargo test` ignores: {ignored:?}");
 }
 
 /// `tests/GUARANTEES.md` lists tests outside the main suites as "`name`, `name` in `path`".

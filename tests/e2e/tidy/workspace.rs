@@ -34,7 +34,7 @@ fn compiled_twice(edges: &str) -> Vec<String> {
     all.into_iter().filter(|package| differing.contains(&name(package))).collect()
 }
 
-#[test]
+#[gate_test]
 fn every_build_shares_its_dependencies_with_cargo_test() {
     // Macros have their own copy of a package, whose features can hide a difference in the copy that is linked.
     for edges in ["normal", "normal,no-proc-macro"] {

@@ -412,7 +412,7 @@ async fn the_connections_of_one_attempt_are_limited() {
     server.connection_is_closed().await;
 }
 
-#[test]
+#[gate_test]
 async fn the_requests_of_one_attempt_are_limited() {
     let server = Server::responding(ok("")).await;
     let run = requesting(json!({"url": server.http(), "times": 1002, "connect_ms": 100_000}), &[&server.http()]);

@@ -38,7 +38,7 @@ async fn stderr_over_the_limit_is_dropped_and_counted() {
     assert_dropped(&lines, 4_900_000);
 }
 
-#[test]
+#[gate_test]
 async fn log_lines_over_the_limit_are_dropped_and_counted() {
     let run = limited("flood_log", r#"{"lines":100000,"bytes":100}"#, 64 << 10);
     let (report, lines) = run.beside_a_neighbour().await;

@@ -39,7 +39,7 @@ fn every_setting_has_a_row() {
     }
 }
 
-#[test]
+#[gate_test]
 fn a_setting_takes_effect_or_is_refused() {
     let rows = rows();
     let cells: Vec<Cell<'_>> = rows.iter().flat_map(|row| Source::ALL.map(|source| Cell { row, source })).collect();

@@ -50,7 +50,7 @@ fn a_leak_retires_instances_and_fails_no_job() {
     assert!(numbers.contains(&2) && numbers[1..].contains(&1), "{numbers:?}");
 }
 
-#[test]
+#[gate_test]
 fn idle_instances_count_against_the_slots_and_make_way() {
     let served = javascript("[worker]\nconcurrency = 2");
     let in_group = |group: &str| served.run_job(&json!({ "type": "a", "group": group })).number();

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::support::{DATA, Echo, javascript};
 
-#[test]
+#[gate_test]
 fn every_budget_starts_afresh_and_still_applies() {
     let echo = Echo::start();
     let limits = "fuel = 200_000_000\nmax_write = '100KiB'\nmax_transfer = '100KiB'\nmax_log = '1KiB'";

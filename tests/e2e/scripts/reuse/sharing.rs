@@ -26,7 +26,7 @@ fn an_instance_serves_one_type_and_group() {
     }
 }
 
-#[test]
+#[gate_test]
 fn an_instance_serves_one_version_with_one_set_of_limits_grants_and_secrets() {
     let secret = "secrets = { KEY = { file = 'key' } }";
     let served = javascript(secret);

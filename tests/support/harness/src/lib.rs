@@ -26,10 +26,10 @@ mod timings;
 
 #[doc(hidden)]
 pub use inventory;
-pub use jobq_harness_macros::{slow_test, test};
+pub use jobq_harness_macros::{gate_test, slow_test, test};
 
 pub use self::eventually::{TIMEOUT, eventually};
 pub use self::paths::{guest, plugins, repository};
 pub use self::port::ReservedPort;
-pub use self::runner::{Backend, Test, run};
+pub use self::runner::{Backend, Test, Tier, run};
 pub use self::skip::{needs_linux, skip};

@@ -12,7 +12,7 @@ use crate::postgres;
 use crate::skip::Skipped;
 use crate::timings::Timings;
 
-/// If this variable is set, a skipped test fails. CI sets it.
+/// If this variable is set, a skipped test fails, and [gate tests](macro@crate::gate_test) run. CI sets it.
 const NO_SKIP: &str = "JOBQ_TEST_NO_SKIP";
 
 /// How many tests run at the same time, unless `--test-threads` is given. Many spend their time waiting for a timer.
@@ -45,11 +45,23 @@ impl Backend {
     }
 }
 
+/// Which runs include a test without `--ignored`.
+#[doc(hidden)]
+#[derive(Clone, Copy)]
+pub enum Tier {
+    /// Every run.
+    Quick,
+    /// Runs that may not skip tests.
+    Gate,
+    /// None.
+    Slow,
+}
+
 #[doc(hidden)]
 pub struct Test {
     pub path: &'static str,
     pub function: fn(),
-    pub is_slow: bool,
+    pub tier: Tier,
 }
 
 impl Test {
@@ -59,16 +71,21 @@ impl Test {
         name
     }
 
-    fn trial(&self, name: String, backend: Backend) -> Trial {
+    fn trial(&self, name: String, backend: Backend, may_skip: bool) -> Trial {
         let module = self.name().rsplit_once("::").map_or("", |(module, _)| module);
         let function = self.function;
         let trial = Trial::ignorable_test(name.clone(), move || {
             let started = Instant::now();
-            let completion = run_one(name.clone(), function, backend, env::var_os(NO_SKIP).is_none())?;
+            let completion = run_one(name.clone(), function, backend, may_skip)?;
             TIMINGS.lock().unwrap().add(module, &name, started.elapsed());
             Ok(completion)
         });
-        trial.with_ignored_flag(self.is_slow)
+        let is_ignored = match self.tier {
+            Tier::Quick => false,
+            Tier::Gate => may_skip,
+            Tier::Slow => true,
+        };
+        trial.with_ignored_flag(is_ignored)
     }
 }
 
@@ -77,12 +94,12 @@ inventory::collect!(Test);
 #[doc(hidden)]
 #[macro_export]
 macro_rules! register {
-    ($function:ident, $is_slow:literal) => {
+    ($function:ident, $tier:ident) => {
         $crate::inventory::submit! {
             $crate::Test {
                 path: concat!(module_path!(), "::", stringify!($function)),
                 function: $function,
-                is_slow: $is_slow,
+                tier: $crate::Tier::$tier,
             }
         }
     };
@@ -99,7 +116,9 @@ pub fn run(modules: &[(&str, &[Backend])], slow_on_postgres: &[&str]) -> ExitCod
     let mut arguments = Arguments::from_args();
     let cores = thread::available_parallelism().map_or(1, usize::from);
     arguments.test_threads.get_or_insert(TESTS_PER_CORE * cores);
-    let conclusion = libtest_mimic::run(&arguments, trials(inventory::iter::<Test>, modules, slow_on_postgres));
+    let may_skip = env::var_os(NO_SKIP).is_none();
+    let conclusion =
+        libtest_mimic::run(&arguments, trials(inventory::iter::<Test>, modules, slow_on_postgres, may_skip));
     eprint!("{}", TIMINGS.lock().unwrap().report());
     conclusion.exit_code()
 }
@@ -108,19 +127,20 @@ fn trials<'a>(
     tests: impl IntoIterator<Item = &'a Test>,
     modules: &[(&str, &[Backend])],
     slow_on_postgres: &[&str],
+    may_skip: bool,
 ) -> Vec<Trial> {
     let is_in = |name: &str, module: &str| name.starts_with(&format!("{module}::"));
     let mut trials = Vec::new();
     for test in tests {
         let name = test.name();
-        let on = |backend| test.trial(format!("{name}::{backend:?}").to_lowercase(), backend);
+        let on = |backend| test.trial(format!("{name}::{backend:?}").to_lowercase(), backend, may_skip);
         if let Some((_, backends)) = modules.iter().find(|(module, _)| is_in(name, module)) {
             trials.extend(backends.iter().copied().map(on));
         } else if slow_on_postgres.iter().any(|module| is_in(name, module)) {
             trials.push(on(Backend::Sqlite));
             trials.push(on(Backend::Postgres).with_ignored_flag(true));
         } else {
-            trials.push(test.trial(name.to_owned(), Backend::Sqlite));
+            trials.push(test.trial(name.to_owned(), Backend::Sqlite, may_skip));
         }
     }
     for module in modules.iter().map(|(module, _)| module).chain(slow_on_postgres) {
@@ -154,8 +174,8 @@ mod tests {
     use crate::skip;
 
     const TESTS: [Test; 2] = [
-        Test { path: "it::store::a", function: || (), is_slow: false },
-        Test { path: "it::storefront::b", function: || (), is_slow: true },
+        Test { path: "it::store::a", function: || (), tier: Tier::Quick },
+        Test { path: "it::storefront::b", function: || (), tier: Tier::Slow },
     ];
 
     #[test]
@@ -173,21 +193,28 @@ mod tests {
 
     #[test]
     fn a_listed_module_runs_once_per_backend() {
-        let trials = trials(&TESTS, &[("store", &[Backend::Memory, Backend::Postgres])], &[]);
+        let trials = trials(&TESTS, &[("store", &[Backend::Memory, Backend::Postgres])], &[], true);
         let names: Vec<_> = trials.iter().map(Trial::name).collect();
         assert_eq!(names, ["store::a::memory", "store::a::postgres", "storefront::b"]);
     }
 
     #[test]
-    fn only_slow_tests_are_ignored() {
-        let trials = trials(&TESTS, &[], &["store"]);
+    fn slow_tests_are_ignored_even_in_the_gate() {
+        let trials = trials(&TESTS, &[], &["store"], false);
         let flags: Vec<_> = trials.iter().map(|trial| (trial.name(), trial.has_ignored_flag())).collect();
         assert_eq!(flags, [("store::a::postgres", true), ("store::a::sqlite", false), ("storefront::b", true)]);
     }
 
     #[test]
+    fn a_gate_test_is_ignored_only_outside_the_gate() {
+        let tests = [Test { path: "it::store::a", function: || (), tier: Tier::Gate }];
+        assert!(trials(&tests, &[], &[], true)[0].has_ignored_flag());
+        assert!(!trials(&tests, &[], &[], false)[0].has_ignored_flag());
+    }
+
+    #[test]
     #[should_panic = "`moved` has no tests"]
     fn a_listed_module_must_exist() {
-        trials(&TESTS, &[("moved", &[Backend::Memory])], &[]);
+        trials(&TESTS, &[("moved", &[Backend::Memory])], &[], true);
     }
 }

@@ -56,7 +56,7 @@ async fn run_within_limit(run: Run, what: &str) -> AttemptReport {
     report
 }
 
-#[test]
+#[gate_test]
 async fn no_result_takes_more_than_the_free_memory() {
     for (item, pattern) in [
         ("u8", 0),

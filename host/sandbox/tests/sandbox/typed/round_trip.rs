@@ -186,7 +186,7 @@ fn joined(parts: impl Iterator<Item = String>) -> String {
     parts.collect::<Vec<_>>().join(",")
 }
 
-#[test]
+#[gate_test]
 async fn random_values_come_back_unchanged() {
     for seed in 0..100 {
         let mut generator = Generator { rng: Rng::with_seed(seed), definitions: Vec::new() };

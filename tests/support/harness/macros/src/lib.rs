@@ -1,4 +1,4 @@
-//! The `#[test]` and `#[slow_test]` attributes of `jobq-harness`.
+//! The `#[test]`, `#[gate_test]` and `#[slow_test]` attributes of `jobq-harness`.
 
 use proc_macro::TokenStream;
 
@@ -8,16 +8,22 @@ use proc_macro::TokenStream;
 /// another.
 #[proc_macro_attribute]
 pub fn test(arguments: TokenStream, function: TokenStream) -> TokenStream {
-    register(&arguments, function, false)
+    register(&arguments, function, "Quick")
+}
+
+/// Like [`macro@test`], but the test is ignored unless `JOBQ_TEST_NO_SKIP` is set, as it is in the merge gate.
+#[proc_macro_attribute]
+pub fn gate_test(arguments: TokenStream, function: TokenStream) -> TokenStream {
+    register(&arguments, function, "Gate")
 }
 
 /// Like [`macro@test`], but the test runs only with `--ignored` or `--include-ignored`.
 #[proc_macro_attribute]
 pub fn slow_test(arguments: TokenStream, function: TokenStream) -> TokenStream {
-    register(&arguments, function, true)
+    register(&arguments, function, "Slow")
 }
 
-fn register(arguments: &TokenStream, function: TokenStream, is_slow: bool) -> TokenStream {
+fn register(arguments: &TokenStream, function: TokenStream, tier: &str) -> TokenStream {
     let words: Vec<String> = function.clone().into_iter().map(|token| token.to_string()).collect();
     let keyword = words.iter().position(|word| word == "fn").expect("#[test] applies to functions");
     let runtime = match (words[..keyword].iter().any(|word| word == "async"), arguments.is_empty()) {
@@ -25,6 +31,6 @@ fn register(arguments: &TokenStream, function: TokenStream, is_slow: bool) -> To
         (true, true) => r#"#[::tokio::main(flavor = "current_thread")]"#.to_owned(),
         (true, false) => format!("#[::tokio::main({arguments})]"),
     };
-    let prefix = format!("::jobq_harness::register!({}, {is_slow}); {runtime}", words[keyword + 1]);
+    let prefix = format!("::jobq_harness::register!({}, {tier}); {runtime}", words[keyword + 1]);
     prefix.parse::<TokenStream>().expect("valid tokens").into_iter().chain(function).collect()
 }
