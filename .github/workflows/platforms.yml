@@ -9,7 +9,7 @@ permissions:
   contents: read
 
 jobs:
-  # The README's two commands, on the systems that the gate doesn't cover.
+  # The README's two commands and the attacks on the sandbox, on the systems that the gate doesn't cover.
   readme:
     strategy:
       fail-fast: false
@@ -24,3 +24,4 @@ jobs:
       - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - run: cargo run --locked -- demo
       - run: cargo test --locked --no-fail-fast
+      - run: cargo test --locked --no-fail-fast --test e2e isolation -- --ignored

@@ -114,7 +114,7 @@ fn the_go_and_rust_of_the_enqueue_guides_is_quoted_from_tested_code() {
     }
 }
 
-#[gate_test]
+#[test]
 fn every_command_of_the_documents_parses() {
     let mut commands = Vec::new();
     for document in users_documents() {

@@ -38,7 +38,7 @@ fn the_http_page_is_up_to_date() {
     check("http", "the OpenAPI document", &http::page(&openapi()));
 }
 
-#[gate_test]
+#[test]
 fn the_json_page_is_up_to_date() {
     check("json", "the output of the commands", &json::page(&openapi()));
 }
