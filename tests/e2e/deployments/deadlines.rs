@@ -2,11 +2,15 @@
 
 use std::time::Duration;
 
+use jobq_harness::eventually;
 use jobq_queue::Timestamp;
 use serde_json::{Value, json};
 
 use super::support::{KEY, join, serve, settings, start, wasm, with};
 use crate::project::TestProject;
+
+/// The settings of a daemon that runs no component of `acme`.
+const ONLY_OTHERS: &str = "[worker]\ntypes = ['zeta.*']\n";
 
 /// Enqueues a job that has a unique key and has been due for an hour, and returns its id.
 fn add_overdue(project: &TestProject, job_type: &str) -> String {
@@ -74,7 +78,7 @@ fn the_deadline_of_a_deployment_applies_again_once_its_table_is_gone() {
     served.reload(&[settings(""), table("acme.patient", "10m"), table("acme.urgent", "1d")].concat());
     served.daemon.stop();
 
-    served.project.configure(&settings(""));
+    served.project.configure(&[ONLY_OTHERS, &settings("")].concat());
     let served = serve(served.project, KEY);
     let patient = add_overdue(&served.project, "acme.patient");
     served.project.await_status(&add_overdue(&served.project, "acme.urgent"), "cancelled");
@@ -97,4 +101,38 @@ fn the_table_of_another_daemon_decides_the_deadline_for_as_long_as_it_runs() {
 
     other.daemon.stop();
     served.project.await_status(&waiting, "cancelled");
+}
+
+#[test]
+fn a_table_has_no_say_on_a_daemon_that_leaves_the_type_to_others() {
+    let first = TestProject::new("");
+    let worker = join(&first, "");
+    worker.deploy("acme.a", &component(json!({ "start_within": "1d" })));
+    worker.daemon.stop();
+
+    let tables = ["[jobs.'acme.a']\nstart_within = '10m'\n", &table("marker", "10m")].concat();
+    let other = join(&first, &[ONLY_OTHERS, &tables].concat());
+    let waiting = add_overdue(&first, "acme.a");
+    other.project.await_status(&add_overdue(&first, "marker"), "cancelled");
+    assert_eq!(other.project.show(&waiting)["status"], "pending");
+}
+
+#[test]
+fn a_file_that_does_not_load_still_overrides_the_deadline_of_a_deployment() {
+    let first = TestProject::new("");
+    let with_file = join(&first, "");
+    with_file.deploy("acme.a", &external("10m"));
+    with_file.deploy("acme.marker", &external("10m"));
+    with_file.project.plugin("acme.a", "echo");
+    let stored = "SELECT count(*) FROM jobs__lifetimes WHERE type = 'acme.a'";
+    eventually("the file's lifetime", || (first.count(stored) == 1).then_some(()));
+    with_file.daemon.stop();
+    with_file.project.plugin_bytes("acme.a", b"broken");
+    let with_file = serve(with_file.project, KEY);
+    with_file.project.await_plugin("acme.a", "broken");
+
+    let served = join(&first, "");
+    let waiting = add_overdue(&first, "acme.a");
+    served.project.await_status(&add_overdue(&first, "acme.marker"), "cancelled");
+    assert_eq!((first.count(stored), &served.project.show(&waiting)["status"]), (1, &json!("pending")));
 }

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jobq_queue::{
-    Daemon, JobType, Lifetime, PluginReport, PluginSource, Remedy, Schedule, ScheduleSpec, SettingsProblem, TypeLimits,
-    TypePattern, TypeStates,
+    Daemon, JobType, Lifetime, PluginReport, PluginSource, PluginState, Remedy, Schedule, ScheduleSpec,
+    SettingsProblem, TypeLimits, TypePattern, TypeStates,
 };
 use jobq_sandbox::table_of;
 
@@ -20,7 +20,7 @@ pub(crate) struct Stored {
     pub(crate) schedules: Vec<Schedule>,
     pub(crate) types: TypeStates,
     pub(crate) lifetimes: BTreeMap<TypePattern, Lifetime>,
-    /// The types that have one of these lifetimes, although this daemon runs them from a deployment.
+    /// The types that have one of these lifetimes, although this daemon serves them from a deployment.
     pub(crate) deployed: Vec<JobType>,
 }
 
@@ -165,7 +165,7 @@ impl Member<'_> {
     /// A file or a table overrides the lifetime of a deployment only while a daemon that has it is running.
     fn plan_removed_lifetimes(&self, deployed: &[JobType], plan: &mut Plan) {
         for job_type in deployed {
-            if self.others.iter().any(|daemon| serves(daemon, job_type.as_str())) {
+            if self.others.iter().any(|daemon| overrides(daemon, job_type.as_str())) {
                 plan.is_overruled = true;
             } else if !serves(&self.own.report, job_type.as_str()) {
                 plan.removed_lifetimes.push(job_type.clone());
@@ -217,6 +217,13 @@ pub(crate) fn defined_limits(
         }
     }
     defined
+}
+
+/// Returns whether `daemon` has a file or an external table for the type `name`, even if the file doesn't load.
+fn overrides(daemon: &Daemon, name: &str) -> bool {
+    daemon.plugins.iter().any(|plugin| {
+        plugin.job_type == name && plugin.source != PluginSource::Deployment && plugin.state != PluginState::Missing
+    })
 }
 
 fn serves(daemon: &Daemon, name: &str) -> bool {

@@ -84,7 +84,7 @@ async fn reconcile(
     Ok((plan, lifetimes))
 }
 
-/// Returns the types with one of these `lifetimes` that this daemon runs from a deployment.
+/// Returns the types with one of these `lifetimes` that this daemon serves from a deployment.
 async fn deployed_types(
     pool: &PoolState,
     options: &WorkerOptions,
@@ -93,10 +93,13 @@ async fn deployed_types(
     let mut deployed = Vec::new();
     for job_type in lifetimes.keys().filter_map(|types| JobType::parse(types.as_str()).ok()) {
         let name = job_type.as_str();
-        if options.types.includes(name)
-            && options.job_types.resolve(name).handler(&*pool.handlers) == HandlerSource::Deployment
-            && !pool.store.deployed_versions(job_type.clone()).await?.is_empty()
-        {
+        if options.job_types.resolve(name).handler(&*pool.handlers) != HandlerSource::Deployment {
+            continue;
+        }
+        let deployments = pool.store.deployments(job_type.clone()).await?;
+        let Some(newest) = deployments.first() else { continue };
+        // `worker.types` doesn't apply to external types.
+        if !newest.spec.has_code() || options.types.includes(name) {
             deployed.push(job_type);
         }
     }
@@ -123,6 +126,7 @@ async fn write(pool: &PoolState, plan: &Plan) -> Result<(), StoreError> {
 }
 
 /// Applies the stored `lifetimes` to their types, and this daemon's to the types that no daemon has ever served.
+/// A daemon that has served a pattern may have served each of its types from a deployment.
 fn written(
     announced: Announced,
     problems: Vec<SettingsProblem>,
@@ -132,7 +136,13 @@ fn written(
     let served = served_types(&report).map(str::to_owned).collect();
     let mut start_within = BTreeMap::new();
     for (job_type, type_options) in options.job_types.tables() {
-        if let Some(within) = type_options.start_within {
+        let name = job_type.as_str();
+        let is_left_to_others = !type_options.is_external
+            && !options.types.includes(name)
+            && TypePattern::longest_in(lifetimes, name).is_some();
+        if let Some(within) = type_options.start_within
+            && !is_left_to_others
+        {
             start_within.insert(job_type.clone(), within);
         }
     }
