@@ -72,7 +72,7 @@ fn all_usual_combinations_are_a_table() {
     assert_eq!(output.stdout.lines().filter(|line| line.ends_with("yes")).count(), 10, "{output:?}");
 }
 
-#[test]
+#[gate_test]
 fn a_plugin_of_the_user_runs_with_its_payload_and_limits() {
     let project = TestProject::new("[jobs.nap]\nplugin = \"sleep.wasm\"\ntimeout = \"200ms\"");
     let sleep = guest("sleep").display().to_string();

@@ -205,7 +205,7 @@ fn every_command_is_compared_or_exempt() {
     assert_eq!(missing, BTreeSet::new());
 }
 
-#[test]
+#[gate_test]
 fn a_remote_job_runs_again_with_the_deployed_code() {
     let queue = Queue::start();
     let id = queue.served.project.enqueue("acme.a", "{}", &[]);

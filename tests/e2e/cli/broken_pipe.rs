@@ -23,7 +23,7 @@ fn end(command: &mut Command) -> CommandOutput {
     }
 }
 
-#[test]
+#[gate_test]
 fn a_closed_stdout_is_no_error() {
     let (project, jobs) = fixture::project();
     for args in [

@@ -113,7 +113,7 @@ fn it_stops_if_it_cannot_bundle() {
     assert!(output.status.code() == Some(5) && stderr.contains("node is missing"), "{stderr}");
 }
 
-#[test]
+#[gate_test]
 fn a_job_that_awaits_a_signal_is_called_suspended_everywhere() {
     let project = TestProject::new("");
     project.plugin("steps", "steps");

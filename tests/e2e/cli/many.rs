@@ -50,7 +50,7 @@ fn a_limit_takes_the_jobs_that_ended_first() {
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'pending'"), 1);
 }
 
-#[test]
+#[gate_test]
 fn jobs_that_die_again_meanwhile_are_not_retried_twice() {
     let project = dead(3_000);
     project.configure("[defaults]\nmax_attempts = 1\n");
@@ -72,7 +72,7 @@ fn a_held_key_is_reported_and_stops_no_other_job() {
 
 /// The test's open connection keeps the write-ahead log from being deleted, so the log's size shows how many pages were
 /// committed.
-#[test]
+#[gate_test]
 fn many_ids_are_committed_together() {
     let project = dead(1_200);
     let sql = project.sql();

@@ -36,7 +36,7 @@ fn fails_without_the_password(command: &mut Command) -> String {
     output.stderr
 }
 
-#[test]
+#[gate_test]
 fn commands_neither_print_a_connection_string_nor_create_a_file_for_it() {
     let project = TestProject::new("");
     let files = || fs::read_dir(project.path("")).unwrap().count();

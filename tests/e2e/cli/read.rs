@@ -148,7 +148,7 @@ fn a_list_takes_several_states_an_order_and_prints_ids_alone() {
     }
 }
 
-#[test]
+#[gate_test]
 fn a_list_that_is_cut_reports_how_many_jobs_there_are() {
     let project = TestProject::new("");
     project.plugin("echo", "echo");

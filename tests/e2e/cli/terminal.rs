@@ -78,7 +78,7 @@ fn seen(project: &TestProject, args: &[&str], columns: u16, colour: bool) -> Str
 }
 
 /// What the commands print on terminals of several widths. The ids are the same in every run.
-#[test]
+#[gate_test]
 fn tables_fit_the_terminal() {
     let (project, jobs) = fixture::project();
     let ids = [&jobs.cancelled, &jobs.dead, &jobs.completed, &jobs.failed, &jobs.running, &jobs.pending];
@@ -201,7 +201,7 @@ fn ctrl_c_ends_a_wait_but_not_the_job() {
 /// Sets the title, hides text, clears the screen with a C1 control, and overwrites the line.
 const HOSTILE: &str = "a\u{1b}]0;title\u{7}\u{1b}[8m\u{9b}2J\u{8}\rz";
 
-#[test]
+#[gate_test]
 fn no_command_or_log_passes_escape_sequences_to_a_terminal() {
     let project = TestProject::new("");
     project.plugin("answers", "answers");

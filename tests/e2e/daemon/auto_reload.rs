@@ -25,7 +25,7 @@ fn token(rest: &str) -> String {
     format!("[server.tokens.ana]\nsha256 = '{}'\nroles = ['read']\n{rest}\n", "1".repeat(64))
 }
 
-#[test]
+#[gate_test]
 fn every_way_of_saving_the_file_is_noticed() {
     let project = TestProject::new(&colour("first"));
     project.plugin("a", "env");
@@ -194,7 +194,7 @@ fn a_secret_that_is_being_written_delays_only_its_own_type() {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn the_old_plugin_keeps_its_grants_while_the_new_one_does_not_load() {
     let project = TestProject::new(&colour("red"));
     project.plugin("a", "env");
@@ -216,7 +216,7 @@ fn the_old_plugin_keeps_its_grants_while_the_new_one_does_not_load() {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn without_automatic_reloads_a_changed_type_and_its_plugin_wait_for_a_request() {
     let off = "[worker]\nauto_reload = false\n";
     let project = TestProject::new(off);
@@ -238,7 +238,7 @@ fn without_automatic_reloads_a_changed_type_and_its_plugin_wait_for_a_request() 
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn reload_reports_each_daemon_and_exits_with_the_worst_result() {
     let project = TestProject::new("[worker]\nauto_reload = false\n");
     project.plugin("a", "echo");

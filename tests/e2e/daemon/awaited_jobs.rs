@@ -136,7 +136,7 @@ fn retention_keeps_a_child_until_its_parent_has_completed() {
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE type = 'echo'"), 0);
 }
 
-#[test]
+#[gate_test]
 fn other_jobs_cannot_be_awaited_and_the_refusal_stores_nothing() {
     let project = project();
     let _daemon = project.daemon();

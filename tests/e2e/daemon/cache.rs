@@ -45,7 +45,7 @@ fn code_files(dir: &Path) -> Vec<PathBuf> {
     paths.filter(|path| path.extension().is_some_and(|extension| extension == "cwasm")).collect()
 }
 
-#[test]
+#[gate_test]
 fn code_that_came_with_a_project_is_never_run() {
     let project = project_with("[plugins]\ncache_dir = 'cache'\n");
     project.plugin("e", "echo");
@@ -141,7 +141,7 @@ fn sparse_program(marker: u32) -> Vec<u8> {
     wat::parse_str(text).unwrap()
 }
 
-#[test]
+#[gate_test]
 fn the_cache_stays_within_its_size_and_every_plugin_still_serves() {
     let project = project_with("[plugins]\ncache_dir = 'cache'\ncache_size = '30MiB'\n");
     let mut daemon = project.daemon();

@@ -30,7 +30,7 @@ fn a_cancelled_guest_is_notified_and_its_result_changes_nothing() {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn a_guest_that_ignores_a_cancel_is_stopped() {
     let project = TestProject::new("[worker]\nconcurrency = 1\n[defaults]\ntimeout = \"1h\"\nfuel = \"unlimited\"\n");
     project.plugin("spin", "spin").plugin("echo", "echo");

@@ -155,7 +155,7 @@ fn a_cached_plugin_serves_while_every_compiler_is_busy() {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn a_compilation_is_stopped_when_its_file_is_replaced_or_removed() {
     let project = project_with_own_cache();
     let daemon = project.daemon();

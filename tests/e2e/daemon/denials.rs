@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::project::TestProject;
 
-#[test]
+#[gate_test]
 fn a_completed_job_is_flagged_only_if_it_was_denied() {
     let project = TestProject::new("");
     project.plugin("files", "files").plugin("http", "http");

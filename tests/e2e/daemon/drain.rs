@@ -41,7 +41,7 @@ fn it_runs_what_is_due_and_leaves_the_rest() {
     assert_eq!(project.count("SELECT count(*) FROM jobs__daemons"), 0);
 }
 
-#[test]
+#[gate_test]
 fn due_jobs_run_at_the_pace_of_their_rate_and_paused_ones_are_left() {
     let project =
         TestProject::new("[jobs.echo]\nrate = \"20/1s\"\nburst = 1\nper_group = { rate = \"10/1s\", burst = 1 }\n");

@@ -18,7 +18,7 @@ fn result(project: &TestProject) -> String {
     output.stdout
 }
 
-#[test]
+#[gate_test]
 fn the_first_job_after_a_reload_runs_the_new_file() {
     let project = TestProject::new("");
     project.plugin("a", "version_one");

@@ -82,7 +82,7 @@ fn a_type_keeps_its_concurrency_limit_while_others_run() {
     daemon.kill();
 }
 
-#[test]
+#[gate_test]
 fn idle_types_together_reserve_one_slot() {
     let project = TestProject::new("[worker]\nconcurrency = 8\n[defaults]\ntimeout = \"1h\"\n");
     project.plugin("sleep", "sleep");

@@ -38,7 +38,7 @@ fn entries(project: &TestProject, dir: &str) -> Vec<PathBuf> {
     fs::read_dir(project.path(dir)).unwrap().map(|entry| entry.unwrap().path()).collect()
 }
 
-#[test]
+#[gate_test]
 fn settings_alone_make_a_program_a_job_type() {
     let project = project();
     let _daemon = project.daemon();
@@ -61,7 +61,7 @@ fn settings_alone_make_a_program_a_job_type() {
     assert_eq!(fs::read(project.path("out/a.txt")).unwrap(), b"text");
 }
 
-#[test]
+#[gate_test]
 fn tmp_is_created_on_first_use_and_removed_even_after_a_kill() {
     let project = project();
     let start = || project.daemon_with(&[("JOBQ_PLUGINS__CACHE_DIR", "cache")]);

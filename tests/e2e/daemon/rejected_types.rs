@@ -88,7 +88,7 @@ fn a_rejected_type_leaves_the_limits_on_the_queue_alone() {
     assert_eq!(project.count("SELECT max_running FROM jobs__types WHERE type = 'bad'"), 1);
 }
 
-#[test]
+#[gate_test]
 fn commands_that_only_need_the_database_warn_and_go_on() {
     let project = project("");
     let id = project.enqueue("good", "{}", &[]);

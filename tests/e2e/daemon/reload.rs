@@ -176,7 +176,7 @@ fn reloads_under_load_lose_no_job_and_fail_none() {
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'completed' AND attempts = 1"), 1800);
 }
 
-#[test]
+#[gate_test]
 fn a_corrupt_cache_entry_is_compiled_again() {
     let project = TestProject::new("");
     let cache = project.path("cache");
@@ -284,7 +284,7 @@ fn a_type_with_a_new_engine_is_served_on_the_old_one_until_the_new_one_loads() {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn two_types_of_one_file_can_change_engines() {
     let project =
         TestProject::new("[jobs.v]\nplugin = \"v.wasm\"\n[jobs.w]\nplugin = \"v.wasm\"\nfuel = \"unlimited\"\n");

@@ -25,7 +25,7 @@ fn write(project: &TestProject, value: &str) {
     fs::set_permissions(project.path("b"), fs::Permissions::from_mode(0o600)).unwrap();
 }
 
-#[test]
+#[gate_test]
 fn no_stored_or_printed_text_contains_a_secret() {
     let project = project();
     let daemon = project.daemon_with(&[

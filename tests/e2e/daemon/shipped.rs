@@ -93,7 +93,7 @@ fn check_finds_no_problems_and_notes_the_webhook() {
     assert_eq!(output.stdout.lines().count(), 2, "{output:?}");
 }
 
-#[test]
+#[gate_test]
 fn an_unknown_field_is_fatal() {
     let project = project();
     let daemon = project.daemon();
@@ -111,7 +111,7 @@ fn an_unknown_field_is_fatal() {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn damaged_input_is_fatal() {
     let project = project();
     let csv = "date,amount,category\n2026-01-05,1,\"A\n2026-01-06,10,B\n2026-01-07,100,C\n";

@@ -203,7 +203,7 @@ fn a_retry_that_keeps_a_failure_names_the_step_to_start_from() {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn a_manual_retry_can_start_over_or_at_a_step() {
     for (flags, expected) in [(&[][..], "d"), (&["--from", "b"], "bcd"), (&["--fresh"], "abcd")] {
         let project = project("");

@@ -154,7 +154,7 @@ fn a_long_suspect_neither_stalls_other_jobs_nor_takes_the_blame_for_them() {
     assert_eq!(it.jobs("status = 'completed' AND attempts = 1"), 3);
 }
 
-#[test]
+#[gate_test]
 fn crashes_of_different_daemons_add_up() {
     let mut it = Supervisor::new();
     let id = it.enqueue("a", "slow");

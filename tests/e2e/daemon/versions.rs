@@ -60,7 +60,7 @@ fn after_a_restart_the_jobs_of_a_broken_file_wait() {
     assert_jobs_wait_after_a_restart(&project, "broken");
 }
 
-#[test]
+#[gate_test]
 fn a_pinned_type_is_served_by_no_other_version() {
     let pin = format!("sha256:{}", guest_digest("version_one"));
     let project = TestProject::new(&format!("[jobs.v]\ndigest = \"{pin}\"\n"));

@@ -77,7 +77,7 @@ fn a_setting_beyond_the_ceiling_is_refused_with_its_key_and_its_bound() {
     assert_eq!(served.project.count("SELECT count(*) FROM jobs__deployments"), 0);
 }
 
-#[test]
+#[gate_test]
 fn omitted_settings_come_from_the_ceiling_and_tightening_it_lowers_the_others() {
     let served = start(CEILING);
     let code = returning("(job.enqueue('acme.next'), `${job.timeoutMs} ${job.memoryLimit >> 20}`)");
@@ -174,7 +174,7 @@ fn a_limit_that_needs_a_restart_is_refused_until_then() {
     }
 }
 
-#[test]
+#[gate_test]
 fn the_jobs_of_a_deployment_whose_stored_settings_are_invalid_wait() {
     let served = start("");
     served.deploy("acme.a", &with(returning("job.env.MODE"), "settings", json!({ "env": { "MODE": "test" } })));
@@ -184,7 +184,7 @@ fn the_jobs_of_a_deployment_whose_stored_settings_are_invalid_wait() {
     assert_eq!(served.project.show(&id)["attempts"], 0);
 }
 
-#[test]
+#[gate_test]
 fn the_retry_of_a_group_of_dead_jobs_cannot_exceed_the_max_pending_of_an_inner_ceiling() {
     let served = start("[jobs.'acme.free.*']");
     served.deploy("acme.free.a", &returning("{ throw new Error('no') }"));
@@ -217,7 +217,7 @@ fn retries_cannot_exceed_max_pending() {
     assert_eq!(served.send_as("root", "POST", "/v1/jobs/retry", &all.to_string()).status, 200);
 }
 
-#[test]
+#[gate_test]
 fn the_types_of_a_pattern_share_its_slots() {
     let served = start("concurrency = 2\ntimeout = '1h'\n[worker]\nconcurrency = 4");
     let sleepers = ["acme.a", "acme.b", "acme.c"];

@@ -53,7 +53,7 @@ fn plan_of(output: &CommandOutput) -> String {
     keys.replace("\n       ", " ")
 }
 
-#[test]
+#[gate_test]
 fn a_project_is_deployed_with_its_settings_secrets_and_schedules() {
     let served = start("");
     let project = project();
@@ -130,7 +130,7 @@ fn one_refused_handler_keeps_the_whole_project_from_being_deployed() {
     assert_eq!(served.project.count("SELECT count(*) FROM jobs__deployments"), 0);
 }
 
-#[test]
+#[gate_test]
 fn one_file_is_deployed_listed_restored_and_deleted() {
     let served = start("");
     let project = project();
@@ -226,7 +226,7 @@ fn a_bundle_that_may_be_out_of_date_is_only_deployed_on_request() {
     assert_eq!(served.result("acme.old"), "1");
 }
 
-#[test]
+#[gate_test]
 fn a_component_is_built_before_it_is_deployed_and_never_sent_stale() {
     let served = start("");
     let project = TestProject::at(None, "[jobs.'acme.a']\nplugin = 'both.wasm'\n[jobs.'acme.b']\nplugin = 'both.wasm'");

@@ -35,7 +35,7 @@ fn table(job_type: &str, start_within: &str) -> String {
     format!("[jobs.'{job_type}']\nhandler = 'external'\nstart_within = '{start_within}'\n")
 }
 
-#[test]
+#[gate_test]
 fn the_overdue_jobs_of_paused_and_external_types_are_cancelled() {
     let served = start("start_within = '30m'");
     served.deploy("acme.own", &component(json!({ "start_within": "10m" })));

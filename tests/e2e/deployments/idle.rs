@@ -33,7 +33,7 @@ fn more_types_than_can_be_active_all_get_their_turn() {
     assert!((1..250).contains(&named), "{named}");
 }
 
-#[test]
+#[gate_test]
 fn idle_types_are_neither_loaded_nor_all_listed() {
     let served = start("");
     served.deploy("acme.0", &returning("job.jobType"));
@@ -50,7 +50,7 @@ fn idle_types_are_neither_loaded_nor_all_listed() {
     assert!(served.read("acme", "/v1/types").to_string().contains("acme.997"));
 }
 
-#[test]
+#[gate_test]
 fn a_handler_that_is_loaded_again_for_lack_of_room_is_logged() {
     // Each handler counts as 512 KiB, so only one fits.
     let variables = [("JOBQ_PLUGINS__MAX_LOADED", "600KiB"), ("JOBQ_SERVER__LISTEN", "127.0.0.1:0")];
@@ -70,7 +70,7 @@ fn a_handler_that_is_loaded_again_for_lack_of_room_is_logged() {
     assert!(lines.len() == 1 && lines[0].contains("`acme.a`") && lines[0].contains("raise"), "{log}");
 }
 
-#[test]
+#[gate_test]
 fn a_drain_runs_the_jobs_of_types_that_were_idle_and_their_follow_ups() {
     let served = start("enqueue = ['acme.*']");
     served.deploy("acme.first", &returning("job.enqueue('acme.second')"));

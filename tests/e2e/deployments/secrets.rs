@@ -75,7 +75,7 @@ fn without_the_key_secrets_are_refused_and_jobs_wait() {
     assert_eq!(result_of(&served.project.await_status(&id, "completed")), "21 0");
 }
 
-#[test]
+#[gate_test]
 fn with_the_wrong_key_a_daemon_is_not_ready_and_stores_no_secret() {
     let served = start("");
     served.deploy("acme.a", &measuring(json!({ "ONE": VALUE })));
@@ -95,7 +95,7 @@ fn with_the_wrong_key_a_daemon_is_not_ready_and_stores_no_secret() {
     served.deploy("acme.a", &measuring(json!({ "ONE": VALUE })));
 }
 
-#[test]
+#[gate_test]
 fn a_redeployment_moves_secrets_to_a_new_key() {
     let served = start("");
     served.deploy("acme.a", &measuring(json!({ "ONE": VALUE })));
@@ -105,7 +105,7 @@ fn a_redeployment_moves_secrets_to_a_new_key() {
     assert_eq!(served.restart(NEW_KEY).result("acme.a"), "21 0");
 }
 
-#[test]
+#[gate_test]
 fn secrets_that_are_copied_to_another_type_do_not_decrypt() {
     let served = start("");
     served.deploy("zeta.a", &measuring(json!({ "ONE": VALUE })));
@@ -114,7 +114,7 @@ fn secrets_that_are_copied_to_another_type_do_not_decrypt() {
     served.project.await_plugin("acme.a", "broken");
 }
 
-#[test]
+#[gate_test]
 fn a_local_rollback_restores_no_secrets_that_the_daemons_cannot_decrypt() {
     let served = start("");
     served.deploy("acme.a", &measuring(json!({ "ONE": VALUE })));

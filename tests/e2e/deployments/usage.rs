@@ -17,7 +17,7 @@ fn totals(served: &Served, token: &str) -> (Vec<Value>, i64, i64) {
     (types, sum("attempts"), sum("fuel"))
 }
 
-#[test]
+#[gate_test]
 fn usage_outlives_the_jobs_and_the_deployment_and_is_private() {
     let served = start("");
     served.deploy("acme.a", &returning("payload.list.length"));
@@ -39,7 +39,7 @@ fn usage_outlives_the_jobs_and_the_deployment_and_is_private() {
     served.acme("GET", "/v1/usage?since=yesterday", &Value::Null).refusal(400, "bad_request", &["since"]);
 }
 
-#[test]
+#[gate_test]
 fn the_history_can_be_of_one_type_or_of_a_pattern() {
     let served = start("");
     for job_type in ["acme.a", "acme.b", "zeta.a"] {

@@ -19,7 +19,7 @@ fn deploy_if(served: &Served, header: (&str, &str), deployment: &Value) -> Respo
     served.send("PUT", "/v1/types/acme.a", &headers, &deployment.to_string())
 }
 
-#[test]
+#[gate_test]
 fn the_next_job_runs_on_what_was_just_deployed() {
     let served = start("");
     let typed = json!({ "language": "ts", "source": "export const handle = (): string => 'typed'" });
@@ -72,7 +72,7 @@ fn only_a_change_makes_a_version_and_a_dry_run_makes_none() {
     assert_eq!(numbers(&served, "acme.a"), [1]);
 }
 
-#[test]
+#[gate_test]
 fn a_deployment_without_code_keeps_whatever_it_omits() {
     let served = start("");
     let settings = json!({ "language": "js", "settings": { "env": { "WORD": "new" } } });
@@ -117,7 +117,7 @@ pub(super) fn marked(mark: u32) -> Value {
     with(with(code, "settings", settings), "secrets", json!({ "API_KEY": format!("the secret {mark}") }))
 }
 
-#[test]
+#[gate_test]
 fn restoring_brings_back_the_code_the_settings_and_the_secrets() {
     let served = start("");
     served.deploy("acme.a", &marked(1));
@@ -128,7 +128,7 @@ fn restoring_brings_back_the_code_the_settings_and_the_secrets() {
     served.acme("POST", "/v1/types/acme.a/restore", &json!({ "version": 4 })).refusal(404, "not_found", &["version 4"]);
 }
 
-#[test]
+#[gate_test]
 fn a_version_that_traps_serves_until_a_restore_and_its_dead_jobs_can_be_retried() {
     let served = start("");
     served.deploy("acme.a", &marked(1));
@@ -147,7 +147,7 @@ fn a_version_that_traps_serves_until_a_restore_and_its_dead_jobs_can_be_retried(
     eventually("every job to complete", || (project.count(completed) == 21).then_some(()));
 }
 
-#[test]
+#[gate_test]
 fn the_jobs_of_a_deleted_type_wait_until_it_is_deployed_again() {
     let served = start("");
     served.deploy("acme.a", &marked(1));

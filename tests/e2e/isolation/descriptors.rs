@@ -29,7 +29,7 @@ fn open_many_files(ulimit: &str) -> Value {
     run_after(&setup, |project| project.prepare(Command::new("sh")), body)
 }
 
-#[test]
+#[gate_test]
 fn a_low_soft_limit_is_raised() {
     if getrlimit(Resource::Nofile).maximum.is_some_and(|hard| hard < 2048) {
         skip("the hard limit on open files is below 2,048");

@@ -55,7 +55,7 @@ fn empty_files_leave_some_inodes() {
     assert_reserve_is_kept("size=1g,nr_inodes=5000", filler);
 }
 
-#[test]
+#[gate_test]
 fn follow_ups_wait_for_room_and_their_job_does_not_fail() {
     let mut served = start("size=64m", "");
     assert_eq!(served.post("/v1/types/follow/pause", "{}").status, 200);

@@ -13,7 +13,7 @@ fn result(project: &TestProject, payload: &Value) -> Value {
     serde_json::from_str(project.await_status(&id, "completed")["result"].as_str().unwrap()).unwrap()
 }
 
-#[test]
+#[gate_test]
 fn priority_and_attempts_are_limited() {
     let project = TestProject::new(
         "[jobs.follow]\nenqueue = ['plain', 'urgent']\n[jobs.urgent]\nhandler = 'external'\npriority = 900\nmax_attempts = 90",

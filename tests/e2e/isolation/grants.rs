@@ -69,7 +69,7 @@ fn a_grant_of_the_daemons_memory_is_refused() {
     assert_refused(&project(&grant("a", "/proc/self", false)), "read the daemon's memory");
 }
 
-#[test]
+#[gate_test]
 fn a_writable_grant_of_code_or_settings_is_refused() {
     assert_refused(&project(&grant("a", "plugins", true)), "replace the plugins");
     assert_refused(&project(&(grant("a", "up", true) + "[queue]\ndatabase = 'via/jobq.db'")), "replace the database");
@@ -83,7 +83,7 @@ fn a_writable_grant_of_code_or_settings_is_refused() {
     }
 }
 
-#[test]
+#[gate_test]
 fn a_grant_that_is_reached_through_a_writable_one_is_refused() {
     for dir in ["up/tpl", "up/later", "up/out", "via", "up/tpl/../../data"] {
         let project = project(&(grant("a", "up", true) + &grant("b", dir, false)));

@@ -48,13 +48,13 @@ fn received(headers: &str, body: &str, max: u64) -> String {
     server.join().unwrap().unwrap()
 }
 
-#[test]
+#[gate_test]
 fn a_repeated_header_name_counts_each_time() {
     let outcome = run(&TcpListener::bind("127.0.0.1:0").unwrap(), "(call $repeated)", SEND);
     assert!(outcome.starts_with("trapped:") && outcome.contains("64 KiB and 200 lines"), "{outcome}");
 }
 
-#[test]
+#[gate_test]
 fn a_repeated_trailer_name_counts_each_time() {
     let announced =
         "(call $fields.append (local.tee $b (call $fields.constructor)) ['trailer'] [0x100000] [8000] [0]) [b]";
@@ -66,7 +66,7 @@ fn a_repeated_trailer_name_counts_each_time() {
     assert!(request.len() < 10_000 && !request.contains("\r\n0\r\n"), "{} bytes", request.len());
 }
 
-#[test]
+#[gate_test]
 fn a_query_without_a_path_is_sent() {
     let body = format!("(call $outgoing-request.set-path-with-query [a] [1] ['?x=1']) {SEND} {AWAIT_RESPONSE}");
     assert_eq!(received("(call $fields.constructor)", &body, 11), "POST /?x=1 ");

@@ -72,7 +72,7 @@ fn long_names_cannot_take_much_memory_or_flood_the_log() {
     assert!(arena.heap_mib() < 100, "{} MiB", arena.heap_mib());
 }
 
-#[test]
+#[gate_test]
 fn one_large_table_and_one_sparse_memory_are_within_the_budget() {
     let arena = Arena::start("max_table_elements = 1_000_000");
     arena.install(&component_with(&unused_module(&(large_table(999_999) + &sparse_data(15 << 20)))));

@@ -30,7 +30,7 @@ fn the_first_handler_takes_four_lines() {
     assert!(!daemon.log().contains("preparing the JavaScript engine"), "{}", daemon.log());
 }
 
-#[test]
+#[gate_test]
 fn a_saved_script_serves_and_its_attempts_record_its_digest() {
     let project = project("");
     let _daemon = project.daemon();
@@ -42,7 +42,7 @@ fn a_saved_script_serves_and_its_attempts_record_its_digest() {
     }
 }
 
-#[test]
+#[gate_test]
 fn a_script_with_a_mistake_never_replaces_the_working_version() {
     let project = project("");
     project.script("a.ts", &returning("'working'"));
@@ -68,7 +68,7 @@ fn a_script_with_a_mistake_never_replaces_the_working_version() {
     daemon.await_line("the previous version keeps serving");
 }
 
-#[test]
+#[gate_test]
 fn a_script_is_not_loaded_until_its_writer_closes_it() {
     let project = project("");
     project.script("a.js", &returning("'old'"));
@@ -88,7 +88,7 @@ fn a_script_is_not_loaded_until_its_writer_closes_it() {
     project.await_result("a", "whole");
 }
 
-#[test]
+#[gate_test]
 fn a_script_that_needs_a_variable_serves_once_the_settings_have_it() {
     let project = project("");
     project.script("a.js", &returning("'old'"));
@@ -102,7 +102,7 @@ fn a_script_that_needs_a_variable_serves_once_the_settings_have_it() {
     project.await_result("a", "new");
 }
 
-#[test]
+#[gate_test]
 fn new_variables_apply_at_once_even_if_the_script_no_longer_loads() {
     let project = project("[jobs.a]\n");
     let check = "if (process.env.NODE_ENV === 'broken') throw new Error('wrong NODE_ENV')\n";

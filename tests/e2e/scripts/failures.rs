@@ -2,7 +2,7 @@
 
 use super::support::run;
 
-#[test]
+#[gate_test]
 fn work_that_fails_after_the_handler_has_returned_fails_the_attempt() {
     for work in [
         "Promise.reject(new Error('lost'))",

@@ -6,7 +6,7 @@ use jobq_harness::eventually;
 
 use super::support::{project, returning};
 
-#[test]
+#[gate_test]
 fn a_table_without_plugin_follows_the_file_that_is_named_after_it() {
     let project = project("[jobs.a]\n");
     let mut daemon = project.daemon();

@@ -28,7 +28,7 @@ fn top_level_code_that_reads_only_node_env_and_unset_variables_runs_once() {
     assert!(!attempt.0.stderr.contains("every attempt"), "{attempt:?}");
 }
 
-#[test]
+#[gate_test]
 fn a_descriptor_of_a_variable_has_its_value_but_a_list_of_names_needs_none() {
     let top_level = |expression: &str| {
         run_with("env = { KEY = \"k\" }", &format!("const seen = {expression}\n{}", returning("seen")), "{}")
@@ -49,7 +49,7 @@ fn a_descriptor_of_a_variable_has_its_value_but_a_list_of_names_needs_none() {
     assert!(!names.0.stderr.contains("every attempt"), "{names:?}");
 }
 
-#[test]
+#[gate_test]
 fn top_level_randomness_and_time_differ_between_attempts() {
     let project = project("");
     let sources = [("random", "Math.random()"), ("now", "Date.now()"), ("uuid", "crypto.randomUUID()")];

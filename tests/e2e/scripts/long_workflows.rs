@@ -103,7 +103,7 @@ const GATED: &str = "
       await Promise.all([ctx.stepOnce('second', () => {}), ctx.step('third', () => {})])
     })";
 
-#[test]
+#[gate_test]
 fn a_daemon_that_is_shutting_down_begins_no_more_steps_and_the_job_keeps_its_place() {
     let project = flow_with("dirs = [{ host = 'shared', guest = '/shared' }]", GATED);
     fs::create_dir(project.path("shared")).unwrap();
@@ -142,7 +142,7 @@ fn work_that_cannot_be_repeated_gets_a_fresh_instance() {
     assert_eq!(outcomes(&project.show(&id)), ["continued", "completed"]);
 }
 
-#[test]
+#[gate_test]
 fn suspending_for_a_signal_with_a_follow_up_outside_steps_is_an_error() {
     let project =
         flow("ctx.enqueue('unserved', {}); await ctx.sleep('nap', '1ms'); await ctx.waitForSignal('approved')");

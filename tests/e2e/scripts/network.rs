@@ -26,7 +26,7 @@ fn read_head(stream: TcpStream) -> (String, BufReader<TcpStream>) {
     (head, reader)
 }
 
-#[test]
+#[gate_test]
 fn a_socket_needs_the_tcp_grant() {
     let port = serve(|mut stream| {
         let mut received = Vec::new();

@@ -47,7 +47,7 @@ fn a_retry_revives_the_jobs_that_were_cancelled_with_it() {
     assert_eq!(result(&project, &root), json!([[1, 1], [1, "cancelled"]]));
 }
 
-#[test]
+#[gate_test]
 fn a_retry_does_not_revive_the_child_of_a_repeated_step() {
     let project = flow(TREE);
     let _daemon = project.daemon();
@@ -61,7 +61,7 @@ fn a_retry_does_not_revive_the_child_of_a_repeated_step() {
     assert_eq!(result(&project, &root), json!([1, 2]));
 }
 
-#[test]
+#[gate_test]
 fn a_wait_reports_a_replaced_child_as_cancelled() {
     let project = flow(
         "const id = await ctx.step('start', () => ctx.enqueue('unserved', {}, { key: payload.key }))
@@ -107,7 +107,7 @@ fn a_later_step_can_depend_on_a_child_whose_key_was_taken_before_its_commit() {
     assert_eq!(project.show(dependent.as_str().unwrap())["parents"][0]["id"], holder);
 }
 
-#[test]
+#[gate_test]
 fn the_tries_of_a_step_depend_neither_on_manual_retries_nor_on_the_rules_for_attempts() {
     let project = flow_with(
         "retry.failed.max_attempts = 2\nmax_attempts = 5",

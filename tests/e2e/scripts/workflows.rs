@@ -89,7 +89,7 @@ const SAGA: &str = "
       throw error
     }";
 
-#[test]
+#[gate_test]
 fn a_saga_refunds_only_a_final_failure_and_a_plain_retry_does_not_ship_then() {
     let project = flow(SAGA);
     let _daemon = project.daemon();
@@ -140,7 +140,7 @@ fn steps_behind_a_limiter_are_not_repeated_because_others_fail() {
     assert_eq!(project.show(&id)["attempts"], 1);
 }
 
-#[test]
+#[gate_test]
 fn a_patch_changes_only_the_jobs_that_have_not_passed_it() {
     let project = flow(
         "const name = payload.isDeployed && (await ctx.patched('v2')) ? 'new' : 'old'
@@ -195,7 +195,7 @@ const PAYMENT: &str = "
     await ctx.sleep('cool-off', '14d')
     return paid";
 
-#[test]
+#[gate_test]
 fn a_caught_failure_is_replayed_when_an_operator_wakes_the_job() {
     let project = flow(PAYMENT);
     let _daemon = project.daemon();
@@ -210,7 +210,7 @@ fn a_caught_failure_is_replayed_when_an_operator_wakes_the_job() {
     assert!(shown.contains("no funds") && shown.contains(" elapsed, ") && !shown.contains("snoozed"), "{shown}");
 }
 
-#[test]
+#[gate_test]
 fn retrying_from_a_step_clears_its_failure() {
     let project = flow(PAYMENT);
     let _daemon = project.daemon();
@@ -289,7 +289,7 @@ fn a_retried_parent_sees_its_repaired_child() {
     assert_eq!(result(&project, &id), json!(["resized", "resized"]));
 }
 
-#[test]
+#[gate_test]
 fn why_says_where_to_retry_from_if_a_step_has_acted_on_the_dead_child() {
     let project = flow(FAN_OUT);
     let _daemon = project.daemon();
@@ -300,7 +300,7 @@ fn why_says_where_to_retry_from_if_a_step_has_acted_on_the_dead_child() {
     assert_eq!(result(&project, &id), json!(["resized", "resized"]));
 }
 
-#[test]
+#[gate_test]
 fn why_says_how_to_repeat_a_race_that_its_deadline_has_won() {
     let project = flow(
         "const approval = await Promise.race([ctx.waitForSignal('approve'), ctx.sleep('deadline', '3d')])
@@ -319,7 +319,7 @@ fn why_says_how_to_repeat_a_race_that_its_deadline_has_won() {
     assert_eq!(result(&project, &id), 42);
 }
 
-#[test]
+#[gate_test]
 fn a_dead_job_keeps_its_signals_for_the_retry() {
     let project = flow("throw fatal('a bad release')");
     let _daemon = project.daemon();
@@ -334,7 +334,7 @@ fn a_dead_job_keeps_its_signals_for_the_retry() {
     assert_eq!(result(&project, &id), 42);
 }
 
-#[test]
+#[gate_test]
 fn children_with_one_key_are_one_job_that_cannot_be_deleted_before_the_wait() {
     let project = flow(
         "const ids = await ctx.step('start', () => [1, 2].map(() => ctx.enqueue('child', {}, { key: 'k' })))
@@ -351,7 +351,7 @@ fn children_with_one_key_are_one_job_that_cannot_be_deleted_before_the_wait() {
     assert_eq!(result(&project, &id), json!(["resized", "resized"]));
 }
 
-#[test]
+#[gate_test]
 fn cancelling_reaches_the_children_that_are_not_awaited_only_on_request() {
     let project = flow("await ctx.step('start', () => ctx.enqueue('unserved', {}))\nawait ctx.waitForSignal('go')");
     let _daemon = project.daemon();
@@ -400,7 +400,7 @@ fn a_retry_cannot_start_inside_a_stored_step() {
     assert_eq!(result(&project, &id), json!([1, 2]));
 }
 
-#[test]
+#[gate_test]
 fn a_retry_cannot_start_in_a_branch_that_has_lost_a_race_with_a_wait() {
     let project = flow(
         "async function ask() {

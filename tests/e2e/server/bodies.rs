@@ -10,7 +10,7 @@ const SETTINGS: &str = "[jobs.a]\nhandler = 'external'\n";
 const LINES: (&str, &str) = ("Content-Type", "application/x-ndjson");
 const JOB: &str = "{\"type\":\"a\"}\n";
 
-#[test]
+#[gate_test]
 fn concurrent_bodies_of_tiny_values_take_bounded_memory() {
     let served = Served::with(SETTINGS, &[]);
     let before = served.peak_memory();

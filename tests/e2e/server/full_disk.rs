@@ -103,7 +103,7 @@ fn results_cannot_fill_the_disk_so_far_that_nothing_can_be_deleted() {
     });
 }
 
-#[test]
+#[gate_test]
 fn below_the_reserve_only_the_additions_of_clients_and_commands_are_refused() {
     let settings = "[jobs.remote]\nhandler = 'external'\n[schedules.yearly]\ntype = 'remote'\ncron = '0 0 1 1 *'\n";
     let served = Served::with(settings, &[]);
@@ -194,7 +194,7 @@ fn enqueue(served: &Served, payload: &str) -> String {
     job["id"].as_str().unwrap().to_owned()
 }
 
-#[test]
+#[gate_test]
 fn erasing_a_tenant_frees_room_although_its_jobs_are_larger_than_the_room_that_is_left() {
     let served = with_a_paused_tenant();
     for _ in 0..15 {
@@ -206,7 +206,7 @@ fn erasing_a_tenant_frees_room_although_its_jobs_are_larger_than_the_room_that_i
     assert!(served.free_bytes() > 8 << 20 && !served.has_on_disk("secretsecret"));
 }
 
-#[test]
+#[gate_test]
 fn cancelling_large_jobs_does_not_fill_the_disk() {
     let served = with_a_paused_tenant();
     for _ in 0..15 {

@@ -29,7 +29,7 @@ fn clients_that_never_finish_a_request_keep_nobody_out() {
     drop(silent);
 }
 
-#[test]
+#[gate_test]
 fn streams_that_nobody_reads_are_limited() {
     let served = Served::with("", &["echo"]);
     let head = format!("GET /v1/events HTTP/1.1\r\nHost: {}\r\n\r\n", served.address);
@@ -65,7 +65,7 @@ fn heads_that_are_too_long_are_refused() {
 
 const INVOICE: &str = "[jobs.invoice]\nhandler = 'external'\n";
 
-#[test]
+#[gate_test]
 fn long_polls_and_slow_bodies_leave_room_for_probes_renewals_and_other_tokens() {
     let _turn = MANY_SOCKETS.lock();
     let served = Served::with(&[INVOICE, &token("greedy", "'work'"), &token("modest", "'work'")].concat(), &[]);

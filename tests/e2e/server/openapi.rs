@@ -92,7 +92,7 @@ fn schema(description: &Value, method: &str, path: &str, status: u16) -> Value {
     schema
 }
 
-#[test]
+#[gate_test]
 fn every_route_is_described_and_responds_as_described() {
     let settings =
         "[schedules.nightly]\ntype = \"echo\"\ncron = \"30 2 * * *\"\n[jobs.invoice]\nhandler = \"external\"\n";

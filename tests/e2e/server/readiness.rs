@@ -18,7 +18,7 @@ impl Served {
 
 const NOT_IN_SERVICE: &str = "a handler isn't in service";
 
-#[test]
+#[gate_test]
 fn a_bad_release_is_not_ready_but_runs_what_it_can() {
     for (settings, reason) in [
         ("[jobs.bad]\nplugin = 'junk.wasm'", "has a file that doesn't load"),

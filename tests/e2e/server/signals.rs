@@ -19,7 +19,7 @@ fn a_signal_wakes_the_job_with_its_exact_value() {
     assert_eq!(served.get(&format!("/v1/jobs/{id}"))["signals"][0]["sent_by"], "http@127.0.0.1");
 }
 
-#[test]
+#[gate_test]
 fn each_refusal_has_its_code() {
     let served = Served::with("", &["steps"]);
     let ops = r#"[{"op": "signal", "name": "late", "timeout_ms": 0}, {"op": "signal", "name": "go"}]"#;

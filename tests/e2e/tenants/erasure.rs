@@ -74,7 +74,7 @@ fn start_with_hook() -> Served {
     served
 }
 
-#[test]
+#[gate_test]
 fn nothing_but_usage_remains() {
     let served = start_with_hook();
     let acme = served.sign_up("acme");
@@ -92,7 +92,7 @@ fn nothing_but_usage_remains() {
     assert_eq!(served.sign_up("acme").get("/v1/deployments")["deployments"], json!([]));
 }
 
-#[test]
+#[gate_test]
 fn another_daemon_finishes_an_erasure_after_a_crash() {
     let served = start_with_hook();
     fill(&served.sign_up("acme"));

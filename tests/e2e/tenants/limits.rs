@@ -9,7 +9,7 @@ use super::support::{settings, start};
 use crate::deployments::support::{KEY, returning, serve, wasm, with};
 use crate::project::TestProject;
 
-#[test]
+#[gate_test]
 fn self_stands_for_each_tenants_own_prefix() {
     let served = start("enqueue = ['self.*']");
     let acme = served.sign_up("acme");
@@ -115,7 +115,7 @@ fn webassembly_needs_a_plan_that_allows_it_and_must_fit_into_memory() {
     assert!(served.project.await_plugin("acme.a", "broken")["reason"].as_str().unwrap().contains("only scripts"));
 }
 
-#[test]
+#[gate_test]
 fn neither_redeploying_nor_a_new_type_refills_the_rate() {
     let served = start("rate = '2/1h'");
     let acme = served.sign_up("acme");
@@ -184,7 +184,7 @@ fn a_quiet_tenants_job_starts_within_one_turn_of_each_busy_tenant() {
     assert!(served.project.count("SELECT count(*) FROM jobs WHERE status = 'pending'") > 0);
 }
 
-#[test]
+#[gate_test]
 fn types_that_a_rate_or_a_pause_holds_back_take_no_active_place_if_those_are_scarce() {
     let served = start("rate = '1/1h'");
     for name in ["slow", "paused", "zeta"] {

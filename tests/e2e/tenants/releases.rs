@@ -12,7 +12,7 @@ fn by_digest(job_type: &str, digest: &str) -> Value {
     json!({ "types": { job_type: { "language": "wasm", "code_sha256": digest } } })
 }
 
-#[test]
+#[gate_test]
 fn the_digest_of_another_owners_code_is_unknown() {
     let served = start("wasm = true\n[jobs.'ops.*']");
     let acme = served.sign_up("acme");
@@ -97,7 +97,7 @@ fn a_tenant_has_neither_directories_nor_external_types() {
     }
 }
 
-#[test]
+#[gate_test]
 fn an_erasure_deletes_the_code_and_the_releases_of_its_tenant_only() {
     let served = start("wasm = true");
     for name in ["acme", "zeta"] {

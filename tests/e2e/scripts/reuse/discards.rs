@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::support::{DATA, Echo, javascript, respond_with};
 
-#[test]
+#[gate_test]
 fn an_instance_is_kept_only_after_a_completed_attempt_that_left_nothing_open() {
     let whole = respond_with("HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok");
     let endless = respond_with("HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\nok");
@@ -43,7 +43,7 @@ fn an_idle_instance_is_discarded_when_its_connection_closes() {
     assert_eq!([goodbye(), goodbye()], [1, 2], "a connection that the handler has ended doesn't count");
 }
 
-#[test]
+#[gate_test]
 fn a_leak_retires_instances_and_fails_no_job() {
     let served = javascript("memory = '64MiB'");
     let numbers: Vec<u64> = (0..8).map(|_| served.act_with("leak", json!({ "mebibytes": 8 })).number()).collect();

@@ -8,7 +8,7 @@ use crate::server::client::Served;
 
 const LATE_ERROR: &str = "a timer or task from an earlier job failed";
 
-#[test]
+#[gate_test]
 fn javascript_gives_each_attempt_its_own_log_trace_context_and_steps() {
     each_attempt_has_its_own_log_trace_context_and_steps(&javascript("enqueue = ['a']"));
 }
@@ -59,7 +59,7 @@ fn the_loser_of_a_race_in_python_releases_what_it_holds() {
     assert_eq!(served.act("race").warm_value(), false);
 }
 
-#[test]
+#[gate_test]
 fn in_javascript_an_earlier_job_never_fails_a_later_one() {
     let silent = respond_with("");
     let served = javascript(&format!("http = ['http://127.0.0.1:{silent}']"));
@@ -103,7 +103,7 @@ fn an_earlier_job_never_fails_a_later_one(served: &Served) {
     served.act("fail_in_own_timer").assert_warm_failure("failed", "boom");
 }
 
-#[test]
+#[gate_test]
 fn an_error_in_the_callback_of_a_kept_connection_or_timer_fails_the_job_that_uses_it() {
     let echo = Echo::start();
     let served = javascript(&echo.grant());

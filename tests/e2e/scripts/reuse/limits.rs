@@ -49,7 +49,7 @@ fn a_warm_attempt_is_stopped_at_its_limits_of_time_and_memory() {
     served.act_with("leak", json!({ "mebibytes": 40 })).assert_warm_failure("out_of_memory", "`memory`");
 }
 
-#[test]
+#[gate_test]
 fn a_job_that_earlier_ones_have_left_too_little_memory_completes_in_its_retry() {
     let served = javascript("memory = '64MiB'\nbackoff = { base = '1h' }\ndead_on = ['out_of_memory']");
     let leave_less_room = || served.act_with("leak", json!({ "mebibytes": 16 })).number();
@@ -74,7 +74,7 @@ fn dead_on_applies_once_a_fresh_instance_has_run_out_of_fuel_too() {
     assert_eq!(warm, [true, false]);
 }
 
-#[test]
+#[gate_test]
 fn the_connections_of_earlier_attempts_count_as_open() {
     let echo = Echo::start();
     let served = javascript(&echo.grant());

@@ -9,7 +9,7 @@ use super::support::{DATA, JAVASCRIPT, javascript, settings};
 use crate::deployments::support::{start, with};
 use crate::project::TestProject;
 
-#[test]
+#[gate_test]
 fn an_instance_serves_one_type_and_group() {
     let served = javascript("[jobs.b]\nplugin = 'a.js'\n[jobs.isolated]\nplugin = 'a.js'\nreuse = false");
     let jobs = [
@@ -62,7 +62,7 @@ fn a_granted_directory_that_is_replaced_is_opened_again() {
     served.await_discards("replaced", 1);
 }
 
-#[test]
+#[gate_test]
 fn a_deployment_reuses_instances_only_if_it_asks_and_only_within_a_version() {
     let served = start("reuse = true\nmax_attempts = 2");
     let counter = json!({ "language": "js", "source": "let jobs = 0\nexport const handle = () => ++jobs" });
