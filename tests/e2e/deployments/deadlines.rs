@@ -104,7 +104,7 @@ fn the_table_of_another_daemon_decides_the_deadline_for_as_long_as_it_runs() {
 }
 
 #[test]
-fn a_table_has_no_say_on_a_daemon_that_leaves_the_type_to_others() {
+fn a_daemon_ignores_its_deadline_for_a_type_that_it_does_not_serve() {
     let first = TestProject::new("");
     let worker = join(&first, "");
     worker.deploy("acme.a", &component(json!({ "start_within": "1d" })));

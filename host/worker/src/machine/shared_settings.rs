@@ -1,8 +1,8 @@
 //! Decides which of the settings that daemons share a daemon writes to the queue: schedules, limits and lifetimes.
 //!
 //! Of the running daemons that define a setting, the last to load wins. If none of them is running, the stored setting
-//! stays, because its daemon may be restarting. Only a reload that takes a setting away removes it, or a deployment
-//! that takes the place of its file or table.
+//! stays, because its daemon may be restarting. It is removed only when a reload drops it, or when a deployment replaces
+//! the type's file or table.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,7 +20,7 @@ pub(crate) struct Stored {
     pub(crate) schedules: Vec<Schedule>,
     pub(crate) types: TypeStates,
     pub(crate) lifetimes: BTreeMap<TypePattern, Lifetime>,
-    /// The types that have one of these lifetimes, although this daemon serves them from a deployment.
+    /// The types in `lifetimes` that this daemon serves from a deployment.
     pub(crate) deployed: Vec<JobType>,
 }
 
@@ -162,7 +162,7 @@ impl Member<'_> {
         }
     }
 
-    /// A file or a table overrides the lifetime of a deployment only while a daemon that has it is running.
+    /// Removes the lifetime of each deployed type, unless a running daemon has a file or an external table for it.
     fn plan_removed_lifetimes(&self, deployed: &[JobType], plan: &mut Plan) {
         for job_type in deployed {
             if self.others.iter().any(|daemon| overrides(daemon, job_type.as_str())) {

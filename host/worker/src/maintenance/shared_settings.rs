@@ -84,7 +84,7 @@ async fn reconcile(
     Ok((plan, lifetimes))
 }
 
-/// Returns the types with one of these `lifetimes` that this daemon serves from a deployment.
+/// Returns the types in `lifetimes` that this daemon serves from a deployment.
 async fn deployed_types(
     pool: &PoolState,
     options: &WorkerOptions,
@@ -126,7 +126,6 @@ async fn write(pool: &PoolState, plan: &Plan) -> Result<(), StoreError> {
 }
 
 /// Applies the stored `lifetimes` to their types, and this daemon's to the types that no daemon has ever served.
-/// A daemon that has served a pattern may have served each of its types from a deployment.
 fn written(
     announced: Announced,
     problems: Vec<SettingsProblem>,
@@ -137,6 +136,7 @@ fn written(
     let mut start_within = BTreeMap::new();
     for (job_type, type_options) in options.job_types.tables() {
         let name = job_type.as_str();
+        // If its pattern has a lifetime, another daemon may serve the type from a deployment.
         let is_left_to_others = !type_options.is_external
             && !options.types.includes(name)
             && TypePattern::longest_in(lifetimes, name).is_some();

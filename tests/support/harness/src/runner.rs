@@ -45,15 +45,15 @@ impl Backend {
     }
 }
 
-/// Which runs include a test without `--ignored`.
+/// When a test runs by default.
 #[doc(hidden)]
 #[derive(Clone, Copy)]
 pub enum Tier {
-    /// Every run.
+    /// Always.
     Quick,
-    /// Runs that may not skip tests.
+    /// Only if `JOBQ_TEST_NO_SKIP` is set.
     Gate,
-    /// None.
+    /// Never.
     Slow,
 }
 
