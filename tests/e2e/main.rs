@@ -58,6 +58,7 @@ const SLOW_ON_POSTGRES: &[&str] = &[
     "deployments::fleet",
     "deployments::idle",
     "deployments::releases",
+    "deployments::retention",
     "deployments::schedules",
     "deployments::secrets",
     "deployments::usage",

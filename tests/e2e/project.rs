@@ -273,6 +273,11 @@ impl TestProject {
         }
     }
 
+    /// Waits until a query that returns one number returns `expected`.
+    pub(crate) fn await_count(&self, query: &str, expected: i64) {
+        eventually(&format!("{query} to be {expected}"), || (self.count(query) == expected).then_some(()));
+    }
+
     /// Starts a daemon and waits until it is running.
     pub(crate) fn daemon(&self) -> Daemon {
         let mut daemon = self.spawn();

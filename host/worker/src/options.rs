@@ -66,8 +66,8 @@ impl WorkerOptions {
         self.types.includes(job_type) && !resolved.options.is_external && is_in_service
     }
 
-    /// Returns the names that stand for the deployed types which this daemon serves: the served part of each pattern,
-    /// and `self.*` for the types of all tenants.
+    /// Returns the names that stand for the deployed types which this daemon serves: the served part of each pattern
+    /// and of each tenant, which may be a single type, or `self.*` for the types of all tenants.
     pub fn served_patterns(&self) -> BTreeSet<String> {
         let mut names = BTreeSet::new();
         for (pattern, _) in self.job_types.patterns() {
@@ -77,6 +77,13 @@ impl WorkerOptions {
             }
             names.extend(served.iter().map(TypePattern::to_string));
         }
+        if let ServedTypes::Only(types) = &self.types
+            && self.job_types.has_plans()
+        {
+            let has_tenant = |name: &String| self.job_types.resolve(name).tenant().is_some_and(|it| !it.is_erasing);
+            names.extend(types.iter().map(TypePattern::to_string).filter(has_tenant));
+        }
+        names.retain(|name| !self.job_types.resolve(name).has_table());
         if self.job_types.has_plans() && self.types.includes("*") {
             names.insert(TenantName::SELF.to_owned());
         }

@@ -1,7 +1,5 @@
 //! Schedules, limits and lifetimes follow the daemons that are running, although their settings differ.
 
-use jobq_harness::eventually;
-
 use crate::project::{Daemon, TestProject};
 
 const OLD: &str = "[jobs.echo]\nrate = '9/1s'\n[schedules.report]\ntype = 'echo'\ncron = '0 0 1 1 *'\n";
@@ -19,10 +17,6 @@ impl TestProject {
         let daemon = self.daemon_with(&[("JOBQ_CONFIG", &file)]);
         self.await_count(&format!("SELECT count(*) FROM jobs__daemons WHERE pid = {}", daemon.pid()), 1);
         daemon
-    }
-
-    fn await_count(&self, query: &str, expected: i64) {
-        eventually(&format!("{query} to be {expected}"), || (self.count(query) == expected).then_some(()));
     }
 }
 

@@ -103,6 +103,18 @@ fn the_table_of_another_daemon_decides_the_deadline_for_as_long_as_it_runs() {
     served.project.await_status(&waiting, "cancelled");
 }
 
+#[gate_test]
+fn a_table_overrides_a_daemon_that_serves_the_deployment_by_name() {
+    let first = TestProject::new("");
+    let dedicated = join(&first, "[worker]\ntypes = ['acme.a']\n");
+    dedicated.deploy("acme.a", &external("1d"));
+    let _with_table = join(&first, &table("acme.a", "10m"));
+    // This makes it the last daemon to load its settings.
+    assert_eq!(dedicated.project.reload().code, 0);
+
+    dedicated.project.await_status(&add_overdue(&first, "acme.a"), "cancelled");
+}
+
 #[test]
 fn a_daemon_ignores_its_deadline_for_a_type_that_it_does_not_serve() {
     let first = TestProject::new("");

@@ -7,6 +7,7 @@ mod fleet;
 mod idle;
 mod interrupted;
 mod releases;
+pub(crate) mod retention;
 mod schedules;
 mod secrets;
 pub(crate) mod support;

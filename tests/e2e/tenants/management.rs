@@ -4,6 +4,7 @@ use jobq_harness::eventually;
 use serde_json::{Value, json};
 
 use super::support::{Caller, join, settings, start};
+use crate::deployments::retention::{add_completed, keeping, old_job};
 use crate::deployments::support::{returning, with};
 use crate::project::TestProject;
 use crate::server::client::{Served, token};
@@ -183,4 +184,20 @@ fn a_new_plan_applies_to_deployed_types_and_a_missing_one_suspends() {
     acme.send("POST", "/v1/jobs", &json!({ "type": "acme.a" })).refusal(409, "suspended", &["no plan `small`"]);
     let tenant = served.root().get("/v1/tenants/acme");
     assert!(tenant["suspended"] == false && tenant["problem"].is_string(), "{tenant}");
+}
+
+#[gate_test]
+fn a_daemon_that_is_dedicated_to_a_tenant_decides_its_retention_for_as_long_as_it_runs() {
+    let dedicated = start(&keeping("shop.*", "off"));
+    dedicated.sign_up("shop");
+    dedicated.sign_up("blog");
+    dedicated.project.await_count("SELECT count(*) FROM jobs__lifetimes WHERE type = 'shop.*'", 1);
+    add_completed(&dedicated.project, &["shop.a", "blog.a"]);
+
+    let general = join(&dedicated.project, &keeping("*", "1s"));
+    general.project.await_count(&old_job("blog.a"), 0);
+    assert_eq!(general.project.count(&old_job("shop.a")), 1);
+
+    dedicated.daemon.stop();
+    general.project.await_count(&old_job("shop.a"), 0);
 }

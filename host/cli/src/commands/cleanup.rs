@@ -8,7 +8,7 @@ use std::time::Duration;
 use clap::builder::TypedValueParser;
 use jobq_config::Settings;
 use jobq_daemon::api::jobs::change::DryRun;
-use jobq_queue::{OpenMode, Retention, RetentionByType, Status, Store, StoreError};
+use jobq_queue::{Lifetime, OpenMode, Retention, RetentionByType, Status, Store, StoreError};
 use jobq_sandbox::plugins::PluginTypes;
 use jobq_worker::HandlerSource;
 
@@ -73,14 +73,16 @@ impl Args {
 async fn retention_by_type(args: &Args, settings: &Settings, store: &dyn Store) -> anyhow::Result<RetentionByType> {
     let files = PluginTypes::read(&settings.plugins);
     let patterns = settings.worker.served_patterns();
-    let is_served = |name: &str| match settings.resolve(name).handler(&files) {
+    let is_served = |name: &str, lifetime: &Lifetime| match settings.resolve(name).handler(&files) {
         HandlerSource::External => true,
         HandlerSource::File => settings.worker.types.includes(name),
-        HandlerSource::MissingFile | HandlerSource::Deployment | HandlerSource::Unknown => patterns.contains(name),
+        HandlerSource::MissingFile | HandlerSource::Deployment | HandlerSource::Unknown => {
+            lifetime.is_deployed && patterns.contains(name)
+        }
     };
     let mut lifetimes = store.lifetimes().await?;
     for (types, lifetime) in &mut lifetimes {
-        let kept = if is_served(types.as_str()) { settings.worker.retention } else { lifetime.retention };
+        let kept = if is_served(types.as_str(), lifetime) { settings.worker.retention } else { lifetime.retention };
         lifetime.retention = args.retention(kept);
     }
     Ok(RetentionByType::new(args.retention(settings.worker.retention), &lifetimes))

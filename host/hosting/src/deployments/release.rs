@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jobq_config::Settings;
 use jobq_queue::{
-    CodeOwner, DeployedVersion, Deployment, JobType, NewRelease, NewSchedule, PatternQuota, PluginSource,
-    ReleaseContents, ReleaseRefusal, ScheduleChange, ScheduleRefusal, ScheduleSpec, TypeChange, TypePattern, TypeSet,
-    VersionId, WriteContext,
+    CodeOwner, Daemon, DeployedVersion, Deployment, JobType, NewRelease, NewSchedule, PatternQuota, ReleaseContents,
+    ReleaseRefusal, ScheduleChange, ScheduleRefusal, ScheduleSpec, TypeChange, TypePattern, TypeSet, VersionId,
+    WriteContext,
 };
 use jobq_sandbox::plugins::PluginTypes;
 use jobq_worker::{Ceiling, HandlerSource};
@@ -208,10 +208,11 @@ impl Deployer<'_> {
         let outcome = Outcome { number: None, owner: owner.clone(), undoes, types: Vec::new(), schedules: Vec::new() };
         let mut plan = Plan { release, outcome, new_versions: Vec::new() };
 
-        let with_files = self.types_with_files().await?;
+        let daemons = self.running_daemons().await?;
         let mut leftovers = BTreeMap::new();
         for (job_type, version) in &draft.types {
-            if with_files.contains(job_type.as_str()) || self.handler_of(job_type.as_str()).is_declared() {
+            let is_overridden = daemons.iter().any(|daemon| daemon.overrides(job_type.as_str()));
+            if is_overridden || self.handler_of(job_type.as_str()).is_declared() {
                 return Err(DeployError::FromFile(job_type.clone()).about(job_type));
             }
             let mut checked = self.check(job_type, version, &owner).await.map_err(|error| error.about(job_type))?;
@@ -347,12 +348,10 @@ impl Deployer<'_> {
         Ok(())
     }
 
-    /// Returns the types that a running daemon serves from a file or a table.
-    async fn types_with_files(&self) -> Result<BTreeSet<String>, DeployError> {
+    async fn running_daemons(&self) -> Result<Vec<Daemon>, DeployError> {
         let mut running = self.store.daemons().await?;
         running.retain(|daemon| daemon.is_running(self.store.now()));
-        let reports = running.into_iter().flat_map(|daemon| daemon.plugins);
-        Ok(reports.filter(|report| report.source != PluginSource::Deployment).map(|report| report.job_type).collect())
+        Ok(running)
     }
 
     fn handler_of(&self, name: &str) -> HandlerSource {

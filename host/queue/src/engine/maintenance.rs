@@ -104,8 +104,8 @@ impl<E: Engine> Maintenance for E {
         self.write(BatchOrder::First, async move |tx| lifetimes::set(tx, &new).await).await
     }
 
-    async fn forget_lifetime(&self, job_type: JobType) -> Result<(), StoreError> {
-        self.write(BatchOrder::First, async move |tx| lifetimes::forget(tx, &job_type).await).await
+    async fn forget_lifetime(&self, types: TypePattern) -> Result<(), StoreError> {
+        self.write(BatchOrder::First, async move |tx| lifetimes::forget(tx, &types).await).await
     }
 
     async fn index_tags(&self, tags: Vec<String>) -> Result<(), StoreError> {

@@ -46,6 +46,12 @@ impl Daemon {
     pub fn is_running(&self, now: Timestamp) -> bool {
         now.since(self.seen_at) < Self::SILENT
     }
+
+    /// Returns whether the daemon has a file or a table for `job_type`. Either overrides a deployment, even if the file
+    /// is missing or doesn't load.
+    pub fn overrides(&self, job_type: &str) -> bool {
+        self.plugins.iter().any(|plugin| plugin.job_type == job_type && plugin.source != PluginSource::Deployment)
+    }
 }
 
 /// What operators and other daemons have asked of a daemon.

@@ -41,6 +41,9 @@ pub struct Lifetime {
     pub start_within: Option<Duration>,
     /// How long finished jobs are kept.
     pub retention: Retention,
+    /// Whether this applies to deployments, and not to a file or a table. If so, `start_within` is `None`, because each
+    /// deployment sets its own.
+    pub is_deployed: bool,
 }
 
 /// How long the finished jobs of each type are kept.

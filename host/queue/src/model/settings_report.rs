@@ -18,6 +18,8 @@ pub struct SettingsReport {
     pub loaded_at_ms: i64,
     /// The job types whose limits the daemon's settings define, even if only as unlimited. Set by the worker pool.
     pub limited_types: Vec<String>,
+    /// The patterns and the single types whose deployments the daemon is configured to serve. Set by the worker pool.
+    pub served_patterns: Vec<String>,
 }
 
 /// A reason why saved settings aren't in effect.

@@ -52,8 +52,8 @@ pub trait Maintenance: Send + Sync + 'static {
     /// [`expire`](Self::expire) and [`prune`](Self::prune).
     async fn set_lifetimes(&self, lifetimes: BTreeMap<TypePattern, Lifetime>) -> Result<(), StoreError>;
 
-    /// Deletes the lifetime of a type, if it has one, so that the lifetime of its pattern applies.
-    async fn forget_lifetime(&self, job_type: JobType) -> Result<(), StoreError>;
+    /// Deletes the lifetime of a type or a pattern, if it has one, so that the lifetime of a wider pattern applies.
+    async fn forget_lifetime(&self, types: TypePattern) -> Result<(), StoreError>;
 
     /// Indexes these tags and drops the indexes of all others. May take seconds with millions of jobs.
     async fn index_tags(&self, tags: Vec<String>) -> Result<(), StoreError> {

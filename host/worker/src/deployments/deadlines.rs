@@ -81,7 +81,7 @@ impl DueTypes {
         for job_type in pool.store.waiting_types().await?.due {
             let resolved = job_types.resolve(job_type.as_str());
             // Another daemon may have a file or a table that overrides the deployment.
-            if resolved.handler(&*pool.handlers) != HandlerSource::Deployment || pool.shared.has_lifetime(&job_type) {
+            if resolved.handler(&*pool.handlers) != HandlerSource::Deployment || pool.shared.is_overridden(&job_type) {
                 continue;
             }
             let tenant = resolved.tenant();

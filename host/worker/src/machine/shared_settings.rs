@@ -1,15 +1,15 @@
 //! Decides which of the settings that daemons share a daemon writes to the queue: schedules, limits and lifetimes.
 //!
 //! Of the running daemons that define a setting, the last to load wins. If none of them is running, the stored setting
-//! stays, because its daemon may be restarting. It is removed only when a reload drops it, or when a deployment replaces
-//! the type's file or table.
+//! stays, because its daemon may be restarting. It is removed only when a reload drops it, or when a running daemon
+//! serves the same types from deployments.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jobq_queue::{
-    Daemon, JobType, Lifetime, PluginReport, PluginSource, PluginState, Remedy, Schedule, ScheduleSpec,
-    SettingsProblem, TypeLimits, TypePattern, TypeStates,
+    Daemon, JobType, Lifetime, PluginReport, PluginSource, Remedy, Schedule, ScheduleSpec, SettingsProblem, TenantName,
+    TypeLimits, TypePattern, TypeStates,
 };
 use jobq_sandbox::table_of;
 
@@ -20,7 +20,7 @@ pub(crate) struct Stored {
     pub(crate) schedules: Vec<Schedule>,
     pub(crate) types: TypeStates,
     pub(crate) lifetimes: BTreeMap<TypePattern, Lifetime>,
-    /// The types in `lifetimes` that this daemon serves from a deployment.
+    /// The types that have the lifetime of a file or a table, but that this daemon serves from a deployment.
     pub(crate) deployed: Vec<JobType>,
 }
 
@@ -49,7 +49,7 @@ pub(crate) struct Plan {
     pub(crate) removed_schedules: Vec<String>,
     pub(crate) limits: Vec<(JobType, TypeLimits)>,
     pub(crate) lifetimes: BTreeMap<TypePattern, Lifetime>,
-    pub(crate) removed_lifetimes: Vec<JobType>,
+    pub(crate) removed_lifetimes: Vec<TypePattern>,
     /// Whether another daemon keeps one of this daemon's settings from being in effect.
     pub(crate) is_overruled: bool,
     /// Describes each stored setting that stays, although this daemon's settings differ.
@@ -65,8 +65,9 @@ impl Member<'_> {
             self.plan_schedules(specs, &stored.schedules, &mut plan);
         }
         self.plan_limits(&stored.types, &mut plan);
-        self.plan_lifetimes(&stored.lifetimes, &mut plan);
-        self.plan_removed_lifetimes(&stored.deployed, &mut plan);
+        self.plan_lifetimes(stored, &mut plan);
+        self.plan_removed_overrides(&stored.deployed, &mut plan);
+        self.plan_removed_patterns(&stored.lifetimes, &mut plan);
         plan
     }
 
@@ -144,33 +145,71 @@ impl Member<'_> {
         if has_ceiling(previous) && has_ceiling(self.own) { None } else { Some(job_type) }
     }
 
-    fn plan_lifetimes(&self, stored: &BTreeMap<TypePattern, Lifetime>, plan: &mut Plan) {
+    fn plan_lifetimes(&self, stored: &Stored, plan: &mut Plan) {
         for name in served_types(&self.own.report) {
             let Ok(types) = TypePattern::parse(name) else { continue };
-            // Each deployment has its own `start_within`, so the pattern that stands for them has none.
-            let is_pattern = types.prefix().is_some();
-            let start_within =
-                if is_pattern { None } else { self.own.options.job_types.resolve(name).options.start_within };
-            let lifetime = Lifetime { start_within, retention: self.own.options.retention };
-            if stored.get(name) == Some(&lifetime) {
+            let options = &self.own.options;
+            let is_deployed = !self.own.report.overrides(name);
+            let start_within = if is_deployed { None } else { options.job_types.resolve(name).options.start_within };
+            let lifetime = Lifetime { start_within, retention: options.retention, is_deployed };
+            if stored.lifetimes.get(name) == Some(&lifetime) || (is_deployed && self.keeps_override(stored, name)) {
                 continue;
             }
-            match self.winner(|daemon| serves(daemon, name)) {
+            // A file or a table overrides a deployment, whichever daemon has loaded its settings last.
+            match self.winner(|daemon| serves(daemon, name) && (is_deployed || daemon.overrides(name))) {
                 Some(winner) => plan.overrule(&format!("the retention and `start_within` of `{name}`"), winner),
                 None => _ = plan.lifetimes.insert(types, lifetime),
             }
         }
     }
 
-    /// Removes the lifetime of each deployed type, unless a running daemon has a file or an external table for it.
-    fn plan_removed_lifetimes(&self, deployed: &[JobType], plan: &mut Plan) {
+    /// Returns whether the type `name` has the lifetime of a file or a table, and no deployment takes over from that.
+    fn keeps_override(&self, stored: &Stored, name: &str) -> bool {
+        let has_override = stored.lifetimes.get(name).is_some_and(|lifetime| !lifetime.is_deployed);
+        let is_deployed = stored.deployed.iter().any(|job_type| job_type.as_str() == name);
+        has_override && (!is_deployed || self.is_overridden(name))
+    }
+
+    /// Removes the lifetimes of deployed types that are left over from a file or a table which no running daemon has.
+    fn plan_removed_overrides(&self, deployed: &[JobType], plan: &mut Plan) {
         for job_type in deployed {
-            if self.others.iter().any(|daemon| overrides(daemon, job_type.as_str())) {
+            if self.is_overridden(job_type.as_str()) {
                 plan.is_overruled = true;
             } else if !serves(&self.own.report, job_type.as_str()) {
-                plan.removed_lifetimes.push(job_type.clone());
+                plan.removed_lifetimes.push(job_type.into());
             }
         }
+    }
+
+    /// Removes the lifetimes of patterns that are narrower than this daemon's, unless a running daemon has them.
+    fn plan_removed_patterns(&self, stored: &BTreeMap<TypePattern, Lifetime>, plan: &mut Plan) {
+        for (types, lifetime) in stored {
+            let name = types.as_str();
+            let is_own = has_pattern(&self.own.report, name) || serves(&self.own.report, name);
+            if !lifetime.is_deployed || is_own || !self.serves_all_of(name) {
+                continue;
+            }
+            if self.others.iter().any(|daemon| has_pattern(daemon, name)) {
+                plan.is_overruled = true;
+            } else {
+                plan.removed_lifetimes.push(types.clone());
+            }
+        }
+    }
+
+    /// Returns whether this daemon serves every deployed type that matches the pattern `name`.
+    fn serves_all_of(&self, name: &str) -> bool {
+        let own = &self.own.report;
+        let has_tenant = self.own.options.job_types.resolve(name).tenant().is_some();
+        if has_tenant && serves(own, TenantName::SELF) {
+            return true;
+        }
+        // `self.*` stands for the types of tenants, which `*` doesn't include.
+        name != TenantName::SELF && TypePattern::wildcards_of(name).any(|wider| serves(own, &wider))
+    }
+
+    fn is_overridden(&self, name: &str) -> bool {
+        self.others.iter().any(|daemon| daemon.overrides(name))
     }
 
     /// Returns the last daemon to load of those that `define` a setting, unless that is this one.
@@ -219,11 +258,8 @@ pub(crate) fn defined_limits(
     defined
 }
 
-/// Returns whether `daemon` has a file or an external table for the type `name`, even if the file doesn't load.
-fn overrides(daemon: &Daemon, name: &str) -> bool {
-    daemon.plugins.iter().any(|plugin| {
-        plugin.job_type == name && plugin.source != PluginSource::Deployment && plugin.state != PluginState::Missing
-    })
+fn has_pattern(daemon: &Daemon, name: &str) -> bool {
+    daemon.settings.served_patterns.iter().any(|pattern| pattern == name)
 }
 
 fn serves(daemon: &Daemon, name: &str) -> bool {
@@ -234,7 +270,7 @@ fn serves(daemon: &Daemon, name: &str) -> bool {
 /// them.
 pub(crate) fn served_types(daemon: &Daemon) -> impl Iterator<Item = &str> {
     let is_served = |plugin: &&PluginReport| {
-        plugin.is_working() && (plugin.source != PluginSource::Deployment || plugin.job_type.ends_with('*'))
+        plugin.is_working() && (plugin.source != PluginSource::Deployment || has_pattern(daemon, &plugin.job_type))
     };
     daemon.plugins.iter().filter(is_served).map(|plugin| plugin.job_type.as_str())
 }

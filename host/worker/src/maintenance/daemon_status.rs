@@ -172,6 +172,7 @@ fn current_status(pool: &PoolState, load: &Load, started_at: Timestamp) -> Annou
     plugins.extend(options.job_types.external().map(|job_type| external(pool, options, job_type, started_at)));
     let limits = defined_limits(options, &plugins, &*pool.handlers);
     settings.limited_types = limits.keys().map(ToString::to_string).collect();
+    settings.served_patterns = options.served_patterns().into_iter().collect();
 
     let running = u32::try_from(pool.leases().running().count()).unwrap_or(u32::MAX);
     let report = Daemon {

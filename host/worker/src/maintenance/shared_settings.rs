@@ -78,20 +78,20 @@ async fn reconcile(
     }
     let mut lifetimes = stored.lifetimes;
     lifetimes.extend(plan.lifetimes.clone());
-    for job_type in &plan.removed_lifetimes {
-        lifetimes.remove(job_type.as_str());
+    for types in &plan.removed_lifetimes {
+        lifetimes.remove(types);
     }
     Ok((plan, lifetimes))
 }
 
-/// Returns the types in `lifetimes` that this daemon serves from a deployment.
+/// Returns the types that have the lifetime of a file or a table, but that this daemon serves from a deployment.
 async fn deployed_types(
     pool: &PoolState,
     options: &WorkerOptions,
     lifetimes: &BTreeMap<TypePattern, Lifetime>,
 ) -> Result<Vec<JobType>, StoreError> {
     let mut deployed = Vec::new();
-    for job_type in lifetimes.keys().filter_map(|types| JobType::parse(types.as_str()).ok()) {
+    for job_type in overridden_types(lifetimes) {
         let name = job_type.as_str();
         if options.job_types.resolve(name).handler(&*pool.handlers) != HandlerSource::Deployment {
             continue;
@@ -106,6 +106,12 @@ async fn deployed_types(
     Ok(deployed)
 }
 
+/// Returns the types that have the lifetime of a file or a table.
+fn overridden_types(lifetimes: &BTreeMap<TypePattern, Lifetime>) -> impl Iterator<Item = JobType> {
+    let overrides = lifetimes.iter().filter(|(_, lifetime)| !lifetime.is_deployed);
+    overrides.filter_map(|(types, _)| JobType::parse(types.as_str()).ok())
+}
+
 async fn write(pool: &PoolState, plan: &Plan) -> Result<(), StoreError> {
     if !plan.limits.is_empty() {
         pool.store.set_limits(WriteContext::local(), plan.limits.clone()).await?;
@@ -116,8 +122,8 @@ async fn write(pool: &PoolState, plan: &Plan) -> Result<(), StoreError> {
     if !plan.lifetimes.is_empty() {
         pool.store.set_lifetimes(plan.lifetimes.clone()).await?;
     }
-    for job_type in &plan.removed_lifetimes {
-        pool.store.forget_lifetime(job_type.clone()).await?;
+    for types in &plan.removed_lifetimes {
+        pool.store.forget_lifetime(types.clone()).await?;
     }
     if !plan.schedules.is_empty() || !plan.removed_schedules.is_empty() {
         log_changes(&pool.store.set_schedules(plan.schedules.clone(), plan.removed_schedules.clone()).await?);
@@ -156,6 +162,7 @@ fn written(
     Written {
         retention: RetentionByType::new(options.retention, lifetimes),
         start_within,
+        overridden: overridden_types(lifetimes).collect(),
         options,
         limits,
         served,

@@ -1,6 +1,6 @@
 //! Passes the settings that daemons share between the tasks of a pool.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -34,6 +34,8 @@ pub(crate) struct Written {
     pub(crate) retention: RetentionByType,
     /// Likewise for `start_within`.
     pub(crate) start_within: BTreeMap<JobType, Duration>,
+    /// The types that have the lifetime of a file or a table.
+    pub(crate) overridden: BTreeSet<JobType>,
 }
 
 impl SharedSettings {
@@ -50,9 +52,9 @@ impl SharedSettings {
         limits.is_unlimited() || written.as_ref().is_some_and(|written| written.limits.get(job_type) == Some(&limits))
     }
 
-    /// Returns whether a daemon has stored a lifetime for `job_type` itself, and not only for its pattern.
-    pub(crate) fn has_lifetime(&self, job_type: &JobType) -> bool {
-        self.written.borrow().as_ref().is_some_and(|written| written.retention.by_type.contains_key(job_type.as_str()))
+    /// Returns whether `job_type` has the lifetime of a file or a table, which overrides that of its deployment.
+    pub(crate) fn is_overridden(&self, job_type: &JobType) -> bool {
+        self.written.borrow().as_ref().is_some_and(|written| written.overridden.contains(job_type))
     }
 
     /// Returns how long after its due time a job may start, for each type that has a limit.

@@ -148,9 +148,15 @@ impl State {
         Ok(ticked)
     }
 
-    fn forget_lifetime(&mut self, job_type: &JobType) {
-        if self.table.lifetimes.remove(job_type.as_str()).is_some() {
+    fn forget_lifetime(&mut self, name: &str) {
+        if self.table.lifetimes.remove(name).is_some() {
             self.daemons.revise_shared_settings();
+        }
+    }
+
+    fn forget_override(&mut self, job_type: &JobType) {
+        if self.table.lifetimes.get(job_type.as_str()).is_some_and(|lifetime| !lifetime.is_deployed) {
+            self.forget_lifetime(job_type.as_str());
         }
     }
 
@@ -689,8 +695,8 @@ impl Maintenance for MemoryStore {
         })
     }
 
-    async fn forget_lifetime(&self, job_type: JobType) -> Result<(), StoreError> {
-        self.write(|state, _| state.forget_lifetime(&job_type))
+    async fn forget_lifetime(&self, types: TypePattern) -> Result<(), StoreError> {
+        self.write(|state, _| state.forget_lifetime(types.as_str()))
     }
 
     async fn record_backlog(&self, backlog: Vec<TypeOverview>) -> Result<(), StoreError> {
@@ -759,7 +765,7 @@ impl Deployments for MemoryStore {
         self.write_for(context, |state, now| {
             state.table.check_release(&release, &state.daemons.running(now))?;
             for version in &release.versions {
-                state.forget_lifetime(&version.job_type);
+                state.forget_override(&version.job_type);
             }
             Ok(state.table.release(release, &context.author, now))
         })

@@ -519,7 +519,8 @@ CREATE TABLE release_0_4_0.jobs__lifetimes (
     start_within_ms bigint,
     completed_ms bigint,
     cancelled_ms bigint,
-    dead_ms bigint
+    dead_ms bigint,
+    is_deployed boolean DEFAULT false NOT NULL
 );
 
 
@@ -788,18 +789,18 @@ jobs	20	20
 --
 
 COPY release_0_4_0.jobs (seq, id, type, payload, status, priority, attempts, max_attempts, timeout_ms, scheduled_at, started_at, completed_at, result, error, created_at, unique_key, lease, lease_until, worker, progress_percent, progress_message, has_steps, group_key, tags, start_by, traceparent, unique_until, exclusive_schedule, crashes, blocked, cancelled_by, enqueued_by, deferred, rules, next_key, acted_on) FROM stdin;
-1	01a2e7f4-553b-71ec-890c-c7e590e7ae8d	work	[{"op": "wait", "name": "nap", "ms": 1}, {"op": "log"}]	completed	0	1	\N	\N	2027-01-05 22:24:39.516+00	2027-01-05 22:24:39.534+00	2027-01-05 22:24:39.546+00	["awake","awake"]	\N	2027-01-05 22:24:39.283+00	\N	1799187879526	\N	vm-32605-6d2ba64b	\N	\N	t	\N	{"case": "completed"}	\N	\N	\N	\N	0	f	\N	\N	t	{"lease":2000,"backoff":[3600000,3600000,0.1]}	\N	f
-2	01a2e7f4-57a9-7031-8f97-f6904c52c385	work	[{"op": "fail", "attempt": 1}]	dead	0	1	1	\N	2027-01-05 22:24:39.868+00	2027-01-05 22:24:39.893+00	2027-01-05 22:24:39.893+00	\N	as it was asked to	2027-01-05 22:24:39.868+00	\N	1799187879879	\N	vm-32605-6d2ba64b	\N	\N	f	\N	{"case": "dead"}	\N	\N	\N	\N	0	f	\N	\N	f	{"lease":2000,"backoff":[3600000,3600000,0.1]}	\N	f
-5	01a2e7f4-5bf7-72c0-8423-a811edaf1d5f	shop.order	{}	pending	0	0	\N	\N	2028-01-06 22:24:41.045+00	2027-01-05 22:24:41.013+00	\N	\N	\N	2027-01-05 22:24:40.978+00	\N	1799187881002	\N	vm-32605-6d2ba64b	\N	\N	t	\N	{"case": "deployed"}	\N	\N	\N	\N	0	f	\N	\N	t	{"lease":2000,"backoff":[3600000,3600000,0.1]}	\N	f
-3	01a2e7f4-58d4-75ae-ba15-504c2f3a7750	work	[{"op": "run", "name": "first", "to": "/effects/all", "ms": 0}, {"op": "fail", "attempt": 1}]	failed	0	1	\N	\N	2027-01-05 23:25:18.358+00	2027-01-05 22:24:40.192+00	\N	\N	as it was asked to	2027-01-05 22:24:40.166+00	\N	1799187880179	\N	vm-32605-6d2ba64b	\N	\N	t	\N	{"case": "failed"}	\N	\N	\N	\N	0	f	\N	\N	f	{"lease":2000,"backoff":[3600000,3600000,0.1]}	\N	f
-4	01a2e7f4-59f0-717d-a867-606b1ece1d50	work	[{"op": "run", "name": "first", "to": "/effects/all", "ms": 0}, {"op": "signal", "name": "go"}]	pending	0	0	\N	\N	2028-01-06 22:24:40.507+00	2027-01-05 22:24:40.476+00	\N	\N	\N	2027-01-05 22:24:40.457+00	approval	1799187880465	\N	vm-32605-6d2ba64b	\N	\N	t	\N	{"case": "signal"}	\N	\N	\N	\N	0	f	\N	\N	t	{"lease":2000,"backoff":[3600000,3600000,0.1]}	\N	f
-7	01a2e7f4-5dd6-7452-ae3e-469afd62bd75	held	[]	pending	0	0	\N	\N	2027-01-05 22:24:41.453+00	\N	\N	\N	\N	2027-01-05 22:24:41.453+00	\N	0	\N	\N	\N	\N	f	\N	\N	\N	\N	\N	\N	0	f	\N	01a2e7f4-5da5-7333-bf5f-c9fb998becc8	f	\N	\N	f
-6	01a2e7f4-5da5-7333-bf5f-c9fb998becc8	work	[{"op": "spawn", "name": "spawn", "type": "held", "payloads": [[]]}, {"op": "join", "name": "all"}]	pending	0	0	\N	\N	2027-01-05 22:24:41.492+00	2027-01-05 22:24:41.424+00	\N	\N	\N	2027-01-05 22:24:41.402+00	\N	1799187881411	\N	vm-32605-6d2ba64b	\N	\N	t	\N	{"case": "join"}	\N	\N	\N	\N	0	t	\N	\N	f	{"lease":2000,"backoff":[3600000,3600000,0.1]}	\N	f
-8	01a2e7f4-5ec8-77aa-8468-5bee9fcec399	held	[]	pending	0	0	\N	\N	2027-01-05 22:24:41.686+00	\N	\N	\N	\N	2027-01-05 22:24:41.686+00	\N	0	\N	\N	\N	\N	f	tenant	{"case": "paused"}	\N	\N	\N	\N	0	f	\N	\N	f	\N	\N	f
-9	01a2e7f4-5f3f-7566-a970-27eeb5e33492	work	[]	pending	0	0	\N	\N	2027-01-05 22:24:41.818+00	\N	\N	\N	\N	2027-01-05 22:24:41.818+00	\N	0	\N	\N	\N	\N	f	\N	{"case": "blocked"}	\N	\N	\N	\N	0	t	\N	\N	f	\N	\N	f
-10	01a2e7f4-5fd2-767f-a311-dd46a7ec332b	work	[]	pending	0	0	\N	\N	2999-01-01 00:00:00+00	\N	\N	\N	\N	2027-01-05 22:24:41.958+00	later	0	\N	\N	\N	\N	f	\N	{"case": "future"}	\N	\N	\N	\N	0	f	\N	\N	f	\N	\N	f
-11	01a2e7f4-6049-76d0-81f6-bc515238764c	held	[]	cancelled	0	0	\N	\N	2027-01-05 22:24:42.082+00	\N	2027-01-05 22:24:42.202+00	\N	\N	2027-01-05 22:24:42.082+00	\N	0	\N	\N	\N	\N	f	\N	{"case": "cancelled"}	\N	\N	\N	\N	0	f	operator	\N	f	\N	\N	f
-12	01a2e7f4-6151-75c5-a0a5-0187800075fe	work	[{"op": "run", "name": "first", "to": "/effects/all", "ms": 0}, {"op": "run", "name": "slow", "to": "/effects/all", "ms": 3000}]	running	0	0	\N	\N	2027-01-05 22:24:42.345+00	2027-01-05 22:24:42.375+00	\N	\N	\N	2027-01-05 22:24:42.345+00	\N	1799187882375	2027-01-05 22:24:44.395+00	vm-32605-6d2ba64b	\N	\N	t	\N	{"case": "running"}	\N	\N	\N	\N	0	f	\N	\N	f	{"lease":2000,"backoff":[3600000,3600000,0.1]}	\N	f
+1	01a2f69e-2f70-7175-9166-dd95e0c5e494	work	[{"op": "wait", "name": "nap", "ms": 1}, {"op": "log"}]	completed	0	1	\N	\N	2027-01-08 18:44:51.987+00	2027-01-08 18:44:51.999+00	2027-01-08 18:44:52.008+00	["awake","awake"]	\N	2027-01-08 18:44:51.755+00	\N	1799433891992	\N	vm-30304-5a6ae2f0	\N	\N	t	\N	{"case": "completed"}	\N	\N	\N	\N	0	f	\N	\N	t	{"lease":2000,"backoff":[3600000,3600000,0.1]}	\N	f
+2	01a2f69e-31d6-7054-a5f7-f97f3e4cf3ee	work	[{"op": "fail", "attempt": 1}]	dead	0	1	1	\N	2027-01-08 18:44:52.328+00	2027-01-08 18:44:52.355+00	2027-01-08 18:44:52.357+00	\N	as it was asked to	2027-01-08 18:44:52.328+00	\N	1799433892350	\N	vm-30304-5a6ae2f0	\N	\N	f	\N	{"case": "dead"}	\N	\N	\N	\N	0	f	\N	\N	f	{"lease":2000,"backoff":[3600000,3600000,0.1]}	\N	f
+5	01a2f69e-3623-7735-8a08-40c08d198763	shop.order	{}	pending	0	0	\N	\N	2028-01-09 18:44:53.519+00	2027-01-08 18:44:53.486+00	\N	\N	\N	2027-01-08 18:44:53.438+00	\N	1799433893473	\N	vm-30304-5a6ae2f0	\N	\N	t	\N	{"case": "deployed"}	\N	\N	\N	\N	0	f	\N	\N	t	{"lease":2000,"backoff":[3600000,3600000,0.1]}	\N	f
+3	01a2f69e-32f6-763b-9bb6-c6be5e70b33a	work	[{"op": "run", "name": "first", "to": "/effects/all", "ms": 0}, {"op": "fail", "attempt": 1}]	failed	0	1	\N	\N	2027-01-08 19:45:38.59+00	2027-01-08 18:44:52.642+00	\N	\N	as it was asked to	2027-01-08 18:44:52.621+00	\N	1799433892629	\N	vm-30304-5a6ae2f0	\N	\N	t	\N	{"case": "failed"}	\N	\N	\N	\N	0	f	\N	\N	f	{"lease":2000,"backoff":[3600000,3600000,0.1]}	\N	f
+4	01a2f69e-341c-762a-9f45-b0ad11359577	work	[{"op": "run", "name": "first", "to": "/effects/all", "ms": 0}, {"op": "signal", "name": "go"}]	pending	0	0	\N	\N	2028-01-09 18:44:52.968+00	2027-01-08 18:44:52.951+00	\N	\N	\N	2027-01-08 18:44:52.915+00	approval	1799433892938	\N	vm-30304-5a6ae2f0	\N	\N	t	\N	{"case": "signal"}	\N	\N	\N	\N	0	f	\N	\N	t	{"lease":2000,"backoff":[3600000,3600000,0.1]}	\N	f
+7	01a2f69e-3822-72de-b084-471158a526cd	held	[]	pending	0	0	\N	\N	2027-01-08 18:44:53.954+00	\N	\N	\N	\N	2027-01-08 18:44:53.954+00	\N	0	\N	\N	\N	\N	f	\N	\N	\N	\N	\N	\N	0	f	\N	01a2f69e-37e5-76fb-981b-9244cbfcf57d	f	\N	\N	f
+6	01a2f69e-37e5-76fb-981b-9244cbfcf57d	work	[{"op": "spawn", "name": "spawn", "type": "held", "payloads": [[]]}, {"op": "join", "name": "all"}]	pending	0	0	\N	\N	2027-01-08 18:44:53.989+00	2027-01-08 18:44:53.921+00	\N	\N	\N	2027-01-08 18:44:53.884+00	\N	1799433893894	\N	vm-30304-5a6ae2f0	\N	\N	t	\N	{"case": "join"}	\N	\N	\N	\N	0	t	\N	\N	f	{"lease":2000,"backoff":[3600000,3600000,0.1]}	\N	f
+8	01a2f69e-392f-7467-b35d-995f80528ee0	held	[]	pending	0	0	\N	\N	2027-01-08 18:44:54.213+00	\N	\N	\N	\N	2027-01-08 18:44:54.213+00	\N	0	\N	\N	\N	\N	f	tenant	{"case": "paused"}	\N	\N	\N	\N	0	f	\N	\N	f	\N	\N	f
+9	01a2f69e-39c8-766f-82dd-1637c802eea0	work	[]	pending	0	0	\N	\N	2027-01-08 18:44:54.375+00	\N	\N	\N	\N	2027-01-08 18:44:54.375+00	\N	0	\N	\N	\N	\N	f	\N	{"case": "blocked"}	\N	\N	\N	\N	0	t	\N	\N	f	\N	\N	f
+10	01a2f69e-3a64-74ef-b4f6-fadcabbf5691	work	[]	pending	0	0	\N	\N	2999-01-01 00:00:00+00	\N	\N	\N	\N	2027-01-08 18:44:54.521+00	later	0	\N	\N	\N	\N	f	\N	{"case": "future"}	\N	\N	\N	\N	0	f	\N	\N	f	\N	\N	f
+11	01a2f69e-3b0d-746e-98e2-146d81f051f2	held	[]	cancelled	0	0	\N	\N	2027-01-08 18:44:54.692+00	\N	2027-01-08 18:44:54.839+00	\N	\N	2027-01-08 18:44:54.692+00	\N	0	\N	\N	\N	\N	f	\N	{"case": "cancelled"}	\N	\N	\N	\N	0	f	operator	\N	f	\N	\N	f
+12	01a2f69e-3c39-7153-b4c5-7be33bd91b01	work	[{"op": "run", "name": "first", "to": "/effects/all", "ms": 0}, {"op": "run", "name": "slow", "to": "/effects/all", "ms": 3000}]	running	0	0	\N	\N	2027-01-08 18:44:54.992+00	2027-01-08 18:44:55.004+00	\N	\N	\N	2027-01-08 18:44:54.992+00	\N	1799433895004	2027-01-08 18:44:57.034+00	vm-30304-5a6ae2f0	\N	\N	t	\N	{"case": "running"}	\N	\N	\N	\N	0	f	\N	\N	f	{"lease":2000,"backoff":[3600000,3600000,0.1]}	\N	f
 \.
 
 
@@ -809,23 +810,23 @@ COPY release_0_4_0.jobs (seq, id, type, payload, status, priority, attempts, max
 
 COPY release_0_4_0.jobs__activity (length, start, type, number, enqueued, counts) FROM stdin;
 0	1970-01-01 00:00:00+00	work	2	0	\\x00000000000000000000000000
-15000	2027-01-05 22:24:30+00	work	6	0	\\x01a39001808b44120c0200010801011101010c010000cdc6029f551d
-15000	2027-01-05 22:24:30+00	work	7	1	\\x
-15000	2027-01-05 22:24:30+00	work	8	0	\\x00ab2d808b4419000101010114010100010000fd04ab2d00
-15000	2027-01-05 22:24:30+00	work	9	1	\\x
-15000	2027-01-05 22:24:30+00	work	10	0	\\x00f8a302808b4c1a130101010115010111010000e19a01f8a30213
-15000	2027-01-05 22:24:30+00	work	11	1	\\x
-15000	2027-01-05 22:24:30+00	work	12	0	\\x00fc9a02808b4c000001080100000000abf801fc9a021f
-15000	2027-01-05 22:24:30+00	shop.order	13	1	\\x
-15000	2027-01-05 22:24:30+00	shop.order	14	0	\\x00d088c20290bec10a000001080100000000a9fb01d088c20220
-15000	2027-01-05 22:24:30+00	work	15	1	\\x
-15000	2027-01-05 22:24:30+00	held	16	1	\\x
-15000	2027-01-05 22:24:30+00	work	17	0	\\x00b88901808b44000001080100000000af9604b8890144
-15000	2027-01-05 22:24:30+00	held	18	1	\\x
-15000	2027-01-05 22:24:30+00	work	19	1	\\x
-15000	2027-01-05 22:24:30+00	work	20	1	\\x
-15000	2027-01-05 22:24:30+00	held	21	1	\\x
-15000	2027-01-05 22:24:30+00	work	22	1	\\x
+15000	2027-01-08 18:44:45+00	work	6	0	\\x01fe8f01a88b440c090200010801010c010109010000ccb80299551e
+15000	2027-01-08 18:44:45+00	work	7	1	\\x
+15000	2027-01-08 18:44:45+00	work	8	0	\\x00a02da88b441b0201010101150101020100008110a02d02
+15000	2027-01-08 18:44:45+00	work	9	1	\\x
+15000	2027-01-08 18:44:45+00	work	10	0	\\x00caa202a88b4c15100101010112010110010000867ecaa20210
+15000	2027-01-08 18:44:45+00	work	11	1	\\x
+15000	2027-01-08 18:44:45+00	work	12	0	\\x00b49902a88b4c000001080100000000cc8c01b4990211
+15000	2027-01-08 18:44:45+00	shop.order	13	1	\\x
+15000	2027-01-08 18:44:45+00	shop.order	14	0	\\x00b8f6c002b8c0e10a000001080100000000808302b8f6c00221
+15000	2027-01-08 18:44:45+00	work	15	1	\\x
+15000	2027-01-08 18:44:45+00	held	16	1	\\x
+15000	2027-01-08 18:44:45+00	work	17	0	\\x00c88901a88b44000001080100000000d19504c8890144
+15000	2027-01-08 18:44:45+00	held	18	1	\\x
+15000	2027-01-08 18:44:45+00	work	19	1	\\x
+15000	2027-01-08 18:44:45+00	work	20	1	\\x
+15000	2027-01-08 18:44:45+00	held	21	1	\\x
+15000	2027-01-08 18:44:45+00	work	22	1	\\x
 \.
 
 
@@ -844,13 +845,13 @@ COPY release_0_4_0.jobs__after (seq, parent, any_end, state, awaited, race) FROM
 --
 
 COPY release_0_4_0.jobs__attempts (seq, lease, attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm, computed_ms) FROM stdin;
-1	1799187879367	1	snoozed	\N	2027-01-05 22:24:39.387+00	29	7556	1115520	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	vm-32605-6d2ba64b	f	0
-1	1799187879526	1	completed	\N	2027-01-05 22:24:39.534+00	12	10911	1115520	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	vm-32605-6d2ba64b	f	0
-2	1799187879879	1	failed	as it was asked to	2027-01-05 22:24:39.893+00	0	5803	1115520	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	vm-32605-6d2ba64b	f	0
-3	1799187880179	1	failed	as it was asked to	2027-01-05 22:24:40.192+00	19	37368	1246592	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	vm-32605-6d2ba64b	f	1
-4	1799187880465	1	snoozed	\N	2027-01-05 22:24:40.476+00	31	36220	1246592	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	vm-32605-6d2ba64b	f	5
-5	1799187881002	1	snoozed	\N	2027-01-05 22:24:41.013+00	32	5276752	22044432	\\x89897aeb9f37dccbf743fb413f02f3fce3f4cca4bdcda73cba0f6df6df894b37	vm-32605-6d2ba64b	f	5
-6	1799187881411	1	snoozed	\N	2027-01-05 22:24:41.424+00	68	17592	1115520	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	vm-32605-6d2ba64b	f	7
+1	1799433891831	1	snoozed	\N	2027-01-08 18:44:51.857+00	30	7525	1115560	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	vm-30304-5a6ae2f0	f	5
+1	1799433891992	1	completed	\N	2027-01-08 18:44:51.999+00	9	10905	1115560	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	vm-30304-5a6ae2f0	f	1
+2	1799433892350	1	failed	as it was asked to	2027-01-08 18:44:52.355+00	2	5792	1115560	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	vm-30304-5a6ae2f0	f	0
+3	1799433892629	1	failed	as it was asked to	2027-01-08 18:44:52.642+00	16	37194	1246632	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	vm-30304-5a6ae2f0	f	2
+4	1799433892938	1	snoozed	\N	2027-01-08 18:44:52.951+00	17	36020	1246632	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	vm-30304-5a6ae2f0	f	2
+5	1799433893473	1	snoozed	\N	2027-01-08 18:44:53.486+00	33	5258040	22569016	\\x6120a3aa7f6ce4742d1bac86985bca9c865c326b450734a7ceb9baf42d599000	vm-30304-5a6ae2f0	f	10
+6	1799433893894	1	snoozed	\N	2027-01-08 18:44:53.921+00	68	17608	1115560	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	vm-30304-5a6ae2f0	f	3
 \.
 
 
@@ -867,9 +868,9 @@ COPY release_0_4_0.jobs__changed_parents (number, parent, owner) FROM stdin;
 --
 
 COPY release_0_4_0.jobs__changes (seq, number, "time", who, action, detail) FROM stdin;
-0	1	2027-01-05 22:24:40.818+00	deployer@127.0.0.1	deployed	type shop.order, version 1
-0	2	2027-01-05 22:24:41.263+00	uid 0@vm	paused	type held
-11	3	2027-01-05 22:24:42.202+00	uid 0@vm	cancelled	was pending
+0	1	2027-01-08 18:44:53.278+00	deployer@127.0.0.1	deployed	type shop.order, version 1
+0	2	2027-01-08 18:44:53.732+00	uid 0@vm	paused	type held
+11	3	2027-01-08 18:44:54.839+00	uid 0@vm	cancelled	was pending
 \.
 
 
@@ -887,65 +888,66 @@ COPY release_0_4_0.jobs__code (owner, digest, code) FROM stdin;
 --
 
 COPY release_0_4_0.jobs__commits (mark) FROM stdin;
-1886585229680854477
-1886585229707519827
-1886585229707758161
-1886585229769801645
-1886585229782643469
-1886585229795607288
-1886585229826180212
-1886585229847439990
-1886585229962183951
-1886585229975666580
-1886585229979831716
-1886585229983114542
-1886585229992110183
-1886585230260224869
-1886585230321341820
-1886585230332485604
-1886585230347494649
-1886585230546193543
-1886585230633740047
-1886585230646615927
-1886585230660328391
-1886585230675249777
-1886585230680189421
-1886585230818099782
-1886585230938348270
-1886585230946784474
-1886585230967766421
-1886585230977445701
-1886585230980748133
-1886585230991230871
-1886585231317311122
-1886585231363961653
-1886585231485404721
-1886585231509992500
-1886585231526944392
-1886585231529670581
-1886585231532649757
-1886585231539445851
-1886585231548300735
-1886585231554918619
-1886585231783609164
-1886585231929412864
-1886585231938642299
-1886585231956049492
-1886585231982898096
-1886585231997871703
-1886585232023437674
-1886585232227734921
-1886585232325339821
-1886585232365525707
-1886585232381326386
-1886585232512875139
-1886585232642736276
-1886585232768888208
-1886585232918685757
-1886585232940824856
-1886585232960630374
-1886585232970487754
-1886585232978640654
+1886843192481894773
+1886843192488260987
+1886843192525767644
+1886843192551113141
+1886843192554330002
+1886843192560836833
+1886843192593087430
+1886843192614495674
+1886843192619758535
+1886843192730331946
+1886843192738928708
+1886843192746639357
+1886843192791506841
+1886843192800442475
+1886843193081802524
+1886843193105627881
+1886843193112939383
+1886843193337367833
+1886843193389937301
+1886843193397800973
+1886843193413263243
+1886843193419609159
+1886843193428239886
+1886843193607763415
+1886843193697685276
+1886843193721725982
+1886843193736767099
+1886843193742775265
+1886843193746672236
+1886843193753407214
+1886843194078169255
+1886843194118227381
+1886843194246689671
+1886843194282867514
+1886843194295496657
+1886843194302994270
+1886843194309155153
+1886843194315765476
+1886843194322604409
+1886843194330792109
+1886843194554307012
+1886843194713955631
+1886843194724536949
+1886843194750012243
+1886843194786757768
+1886843194805561388
+1886843194815121763
+1886843194823704160
+1886843195059146967
+1886843195067986679
+1886843195228774404
+1886843195243228348
+1886843195381463067
+1886843195561489708
+1886843195714841566
+1886843195875757866
+1886843195886539538
+1886843195911262874
+1886843195919966160
+1886843195926371452
 \.
 
 
@@ -954,7 +956,7 @@ COPY release_0_4_0.jobs__commits (mark) FROM stdin;
 --
 
 COPY release_0_4_0.jobs__counted (number, completed, completed_at, seq, recounted_at) FROM stdin;
-3	0	-infinity	0	2027-01-05 22:24:39.176+00
+3	0	-infinity	0	2027-01-08 18:44:51.637+00
 \.
 
 
@@ -963,7 +965,7 @@ COPY release_0_4_0.jobs__counted (number, completed, completed_at, seq, recounte
 --
 
 COPY release_0_4_0.jobs__daemons (worker, pid, started_at, seen_at, slots, busy, paused_at, session_key, failure, schedules, external_workers, requested_reloads, settings, shared_revision) FROM stdin;
-vm-32605-6d2ba64b	32605	2027-01-05 22:24:39.224+00	2027-01-05 22:24:40.342+00	8	0	\N	1321208912	\N	yearly	[]	0	{"changes":[],"file":"/tmp/tmp.aV1kfkWpIG/postgres/jobq.toml","finished_reloads":0,"limited_types":["held","work"],"loaded_at_ms":1799187879224,"problems":[]}	3
+vm-30304-5a6ae2f0	30304	2027-01-08 18:44:51.688+00	2027-01-08 18:44:52.829+00	8	0	\N	1245009454	\N	yearly	[]	0	{"changes":[],"file":"/tmp/tmp.23XKLwrVUA/postgres/jobq.toml","finished_reloads":0,"limited_types":["held","work"],"loaded_at_ms":1799433891688,"problems":[],"served_patterns":["shop.*"]}	3
 \.
 
 
@@ -972,7 +974,7 @@ vm-32605-6d2ba64b	32605	2027-01-05 22:24:39.224+00	2027-01-05 22:24:40.342+00	8	
 --
 
 COPY release_0_4_0.jobs__deployments (type, number, digest, deployed_at, deployed_by, extension, code_digest, settings, secret_names, sealed_secrets, owner, code_bytes) FROM stdin;
-shop.order	1	\\x89897aeb9f37dccbf743fb413f02f3fce3f4cca4bdcda73cba0f6df6df894b37	2027-01-05 22:24:40.818+00	deployer@127.0.0.1	ts	\\xcb05b73b3a3474aed5d956bc1955661132fb643a9ead0041d9c76fdf22159e38	{"enqueue":[],"http":[],"private_hosts":[],"read_results":[],"tcp":[]}	API_KEY	\\xd1a77120cc6e0f33c022aa65562d6bd51b3fc0041c3d4a3e7b70029deb2d36d98e34684ecf37f2b4df18f65a7225a4f9f2e98304c2acaf		571
+shop.order	1	\\x6120a3aa7f6ce4742d1bac86985bca9c865c326b450734a7ceb9baf42d599000	2027-01-08 18:44:53.278+00	deployer@127.0.0.1	ts	\\xcb05b73b3a3474aed5d956bc1955661132fb643a9ead0041d9c76fdf22159e38	{"enqueue":[],"http":[],"private_hosts":[],"read_results":[],"tcp":[]}	API_KEY	\\x057594106099e7eed8413b275e293f2dfbb4c5b205d881156c1fae7c43f6a266e444f4d4e2dacda8ee5eb52a012502ee229bf0dfdbbb50		571
 \.
 
 
@@ -1004,10 +1006,10 @@ COPY release_0_4_0.jobs__incidents (number, at, type, subject, error, tenant, or
 -- Data for Name: jobs__lifetimes; Type: TABLE DATA; Schema: release_0_4_0; Owner: -
 --
 
-COPY release_0_4_0.jobs__lifetimes (type, start_within_ms, completed_ms, cancelled_ms, dead_ms) FROM stdin;
-shop.*	\N	\N	\N	\N
-held	\N	\N	\N	\N
-work	\N	\N	\N	\N
+COPY release_0_4_0.jobs__lifetimes (type, start_within_ms, completed_ms, cancelled_ms, dead_ms, is_deployed) FROM stdin;
+shop.*	\N	\N	\N	\N	t
+held	\N	\N	\N	\N	f
+work	\N	\N	\N	\N	f
 \.
 
 
@@ -1016,8 +1018,8 @@ work	\N	\N	\N	\N
 --
 
 COPY release_0_4_0.jobs__logs (seq, line, lease, attempt, "time", source, level, message) FROM stdin;
-1	0	1799187879526	1	2027-01-05 22:24:39.543+00	log	info	awake
-5	0	1799187881002	1	2027-01-05 22:24:41.021+00	log	warn	step `card` failed: RangeError: declined\n    at charge (shop.order.ts:8)
+1	0	1799433891992	1	2027-01-08 18:44:52.006+00	log	info	awake
+5	0	1799433893473	1	2027-01-08 18:44:53.491+00	log	warn	step `card` failed: RangeError: declined\n    at charge (shop.order.ts:8)
 \.
 
 
@@ -1026,9 +1028,9 @@ COPY release_0_4_0.jobs__logs (seq, line, lease, attempt, "time", source, level,
 --
 
 COPY release_0_4_0.jobs__plugins (worker, type, file, state, digest, reason, since, attempts) FROM stdin;
-vm-32605-6d2ba64b	shop.*	(deployed)	serving	\N	\N	2027-01-05 22:24:39.224+00	0
-vm-32605-6d2ba64b	held	steps.wasm	serving	b2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	\N	2027-01-05 22:24:39.259+00	0
-vm-32605-6d2ba64b	work	steps.wasm	serving	b2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	\N	2027-01-05 22:24:39.259+00	4
+vm-30304-5a6ae2f0	shop.*	(deployed)	serving	\N	\N	2027-01-08 18:44:51.688+00	0
+vm-30304-5a6ae2f0	held	steps.wasm	serving	a6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	\N	2027-01-08 18:44:51.756+00	0
+vm-30304-5a6ae2f0	work	steps.wasm	serving	a6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	\N	2027-01-08 18:44:51.756+00	4
 \.
 
 
@@ -1045,7 +1047,7 @@ COPY release_0_4_0.jobs__rates (type, group_key, arrival, updated_at) FROM stdin
 --
 
 COPY release_0_4_0.jobs__releases (owner, number, pattern, released_at, released_by, undoes, undone_by, contents) FROM stdin;
-	1	*	2027-01-05 22:24:40.818+00	deployer@127.0.0.1	\N	\N	{"schedules":[],"types":[{"after":{"digest":"89897aeb9f37dccbf743fb413f02f3fce3f4cca4bdcda73cba0f6df6df894b37","number":1},"before":null,"changes":["code","settings.enqueue","settings.http","settings.private_hosts","settings.read_results","settings.tcp","secrets.API_KEY"],"name":"shop.order"}]}
+	1	*	2027-01-08 18:44:53.278+00	deployer@127.0.0.1	\N	\N	{"schedules":[],"types":[{"after":{"digest":"6120a3aa7f6ce4742d1bac86985bca9c865c326b450734a7ceb9baf42d599000","number":1},"before":null,"changes":["code","settings.enqueue","settings.http","settings.private_hosts","settings.read_results","settings.tcp","secrets.API_KEY"],"name":"shop.order"}]}
 \.
 
 
@@ -1088,18 +1090,18 @@ COPY release_0_4_0.jobs__signals (seq, name, sent_at, sent_by, value) FROM stdin
 --
 
 COPY release_0_4_0.jobs__steps (seq, name, "position", begun, attempt, lease, begun_at, finished_at, digest, value, waits_for, deadline, turn, error, details, caught_by, failures, awaited, aliases, parent_step) FROM stdin;
-1	nap	0	0	1	1799187879526	2027-01-05 22:24:39.396+00	2027-01-05 22:24:39.539+00	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	\\x31373939313837383739333937	sleep	2027-01-05 22:24:39.397+00	1	\N	\N	\N	0	\N	\N	\N
-3	first	0	1	1	1799187880179	2027-01-05 22:24:40.192+00	2027-01-05 22:24:40.206+00	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	\\x6669727374	\N	\N	1	\N	\N	\N	0	\N	\N	\N
-4	first	0	1	1	1799187880465	2027-01-05 22:24:40.485+00	2027-01-05 22:24:40.494+00	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	\\x6669727374	\N	\N	1	\N	\N	\N	0	\N	\N	\N
-4	go	1	0	1	1799187880465	2027-01-05 22:24:40.497+00	\N	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	\N	signal	\N	\N	\N	\N	\N	0	\N	\N	\N
-5	card	0	1	1	1799187881002	2027-01-05 22:24:41.018+00	2027-01-05 22:24:41.021+00	\\x89897aeb9f37dccbf743fb413f02f3fce3f4cca4bdcda73cba0f6df6df894b37	\N	\N	\N	1	RangeError: declined	{"code":null,"message":"declined","name":"RangeError","status":null}	invoice	1	\N	\N	\N
-5	invoice	1	1	1	1799187881002	2027-01-05 22:24:41.024+00	2027-01-05 22:24:41.03+00	\\x89897aeb9f37dccbf743fb413f02f3fce3f4cca4bdcda73cba0f6df6df894b37	\\x32	\N	\N	2	\N	\N	\N	0	\N	\N	\N
-5	paid	2	0	1	1799187881002	2027-01-05 22:24:41.038+00	\N	\\x89897aeb9f37dccbf743fb413f02f3fce3f4cca4bdcda73cba0f6df6df894b37	\N	signal	\N	\N	\N	\N	\N	0	\N	\N	\N
-5	withdrawn	3	0	1	1799187881002	2027-01-05 22:24:41.038+00	\N	\\x89897aeb9f37dccbf743fb413f02f3fce3f4cca4bdcda73cba0f6df6df894b37	\N	signal	\N	\N	\N	\N	\N	0	\N	\N	\N
-6	spawn	0	1	1	1799187881411	2027-01-05 22:24:41.427+00	2027-01-05 22:24:41.453+00	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	\\x30316132653766342d356464362d373435322d616533652d343639616664363262643735	\N	\N	1	\N	\N	\N	0	\N	{"01a2e7f4-5dd6-7452-ae3e-469afd62bd75":null}	\N
-6	all	1	0	1	1799187881411	2027-01-05 22:24:41.467+00	\N	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	\N	jobs	\N	\N	\N	\N	\N	0	["01a2e7f4-5dd6-7452-ae3e-469afd62bd75"]	\N	\N
-12	first	0	1	1	1799187882375	2027-01-05 22:24:42.385+00	2027-01-05 22:24:42.395+00	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	\\x6669727374	\N	\N	1	\N	\N	\N	0	\N	\N	\N
-12	slow	1	1	1	1799187882375	2027-01-05 22:24:42.403+00	\N	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	\N	\N	\N	\N	\N	\N	\N	0	\N	\N	\N
+1	nap	0	0	1	1799433891992	2027-01-08 18:44:51.861+00	2027-01-08 18:44:52.001+00	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	\\x31373939343333383931383632	sleep	2027-01-08 18:44:51.862+00	1	\N	\N	\N	0	\N	\N	\N
+3	first	0	1	1	1799433892629	2027-01-08 18:44:52.644+00	2027-01-08 18:44:52.65+00	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	\\x6669727374	\N	\N	1	\N	\N	\N	0	\N	\N	\N
+4	first	0	1	1	1799433892938	2027-01-08 18:44:52.952+00	2027-01-08 18:44:52.958+00	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	\\x6669727374	\N	\N	1	\N	\N	\N	0	\N	\N	\N
+4	go	1	0	1	1799433892938	2027-01-08 18:44:52.962+00	\N	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	\N	signal	\N	\N	\N	\N	\N	0	\N	\N	\N
+5	card	0	1	1	1799433893473	2027-01-08 18:44:53.485+00	2027-01-08 18:44:53.492+00	\\x6120a3aa7f6ce4742d1bac86985bca9c865c326b450734a7ceb9baf42d599000	\N	\N	\N	1	RangeError: declined	{"code":null,"message":"declined","name":"RangeError","status":null}	invoice	1	\N	\N	\N
+5	invoice	1	1	1	1799433893473	2027-01-08 18:44:53.498+00	2027-01-08 18:44:53.504+00	\\x6120a3aa7f6ce4742d1bac86985bca9c865c326b450734a7ceb9baf42d599000	\\x32	\N	\N	2	\N	\N	\N	0	\N	\N	\N
+5	paid	2	0	1	1799433893473	2027-01-08 18:44:53.511+00	\N	\\x6120a3aa7f6ce4742d1bac86985bca9c865c326b450734a7ceb9baf42d599000	\N	signal	\N	\N	\N	\N	\N	0	\N	\N	\N
+5	withdrawn	3	0	1	1799433893473	2027-01-08 18:44:53.511+00	\N	\\x6120a3aa7f6ce4742d1bac86985bca9c865c326b450734a7ceb9baf42d599000	\N	signal	\N	\N	\N	\N	\N	0	\N	\N	\N
+6	spawn	0	1	1	1799433893894	2027-01-08 18:44:53.919+00	2027-01-08 18:44:53.954+00	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	\\x30316132663639652d333832322d373264652d623038342d343731313538613532366364	\N	\N	1	\N	\N	\N	0	\N	{"01a2f69e-3822-72de-b084-471158a526cd":null}	\N
+6	all	1	0	1	1799433893894	2027-01-08 18:44:53.971+00	\N	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	\N	jobs	\N	\N	\N	\N	\N	0	["01a2f69e-3822-72de-b084-471158a526cd"]	\N	\N
+12	first	0	1	1	1799433895004	2027-01-08 18:44:55.026+00	2027-01-08 18:44:55.034+00	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	\\x6669727374	\N	\N	1	\N	\N	\N	0	\N	\N	\N
+12	slow	1	1	1	1799433895004	2027-01-08 18:44:55.04+00	\N	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	\N	\N	\N	\N	\N	\N	\N	0	\N	\N	\N
 \.
 
 
@@ -1124,7 +1126,7 @@ COPY release_0_4_0.jobs__tenants (name, plan, token, suspended, erasing, created
 --
 
 COPY release_0_4_0.jobs__types (type, paused_at, resume_at, reason, max_running, rate_starts, rate_ms, rate_burst, key_max_running, key_rate_starts, key_rate_ms, key_rate_burst) FROM stdin;
-held	2027-01-05 22:24:41.263+00	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
+held	2027-01-08 18:44:53.732+00	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
 \.
 
 
@@ -1141,9 +1143,9 @@ COPY release_0_4_0.jobs__usage (day, type, attempts, run_micros, fuel) FROM stdi
 --
 
 COPY release_0_4_0.jobs__versions (type, digest, activated_at) FROM stdin;
-held	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	2027-01-05 22:24:39.283+00
-work	\\xb2322de735904064428b11dd74bc81efcf5f9031a3581ae5fc0b98e86d50e6e2	2027-01-05 22:24:39.283+00
-shop.order	\\x89897aeb9f37dccbf743fb413f02f3fce3f4cca4bdcda73cba0f6df6df894b37	2027-01-05 22:24:40.818+00
+held	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	2027-01-08 18:44:51.797+00
+work	\\xa6d851a50454b202a104cefdbefe62e2820ce813a74a04c2189516b9020169d5	2027-01-08 18:44:51.797+00
+shop.order	\\x6120a3aa7f6ce4742d1bac86985bca9c865c326b450734a7ceb9baf42d599000	2027-01-08 18:44:53.278+00
 \.
 
 

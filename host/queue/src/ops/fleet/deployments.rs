@@ -107,7 +107,7 @@ pub(super) async fn add_version(tx: &dyn Tx, owner: &CodeOwner, deployment: &New
         code_len,
     ];
     tx.execute(INSERT, row).await?;
-    lifetimes::forget(tx, job_type).await?;
+    lifetimes::forget_override(tx, job_type).await?;
     types::set_limits(tx, &[(job_type.clone(), *limits)]).await?;
 
     versions::activate(tx, &[(job_type.clone(), spec.digest)]).await?;

@@ -53,6 +53,9 @@ END $$;
 
 ALTER TABLE "jobs__attempts" ADD COLUMN computed_ms bigint;
 
+ALTER TABLE "jobs__lifetimes" ADD COLUMN is_deployed boolean NOT NULL DEFAULT false;
+UPDATE "jobs__lifetimes" SET is_deployed = true WHERE type LIKE '%*';
+
 ALTER TABLE "jobs__deployments" ADD COLUMN owner text COLLATE "C" NOT NULL DEFAULT '';
 ALTER TABLE "jobs__deployments" ADD COLUMN code_bytes bigint NOT NULL DEFAULT 0;
 

@@ -390,7 +390,8 @@ CREATE TABLE "jobs__lifetimes" (
   start_within_ms bigint,
   completed_ms    bigint,
   cancelled_ms    bigint,
-  dead_ms         bigint
+  dead_ms         bigint,
+  is_deployed     boolean NOT NULL DEFAULT false      -- for deployments, each of which has its own `start_within`
 );
 
 -- How much of each rate limit is used up. A row whose arrival time has passed is equivalent to no row.

@@ -21,6 +21,9 @@ END;
 
 ALTER TABLE "jobs__attempts" ADD COLUMN computed_ms INTEGER;
 
+ALTER TABLE "jobs__lifetimes" ADD COLUMN is_deployed INTEGER NOT NULL DEFAULT 0;
+UPDATE "jobs__lifetimes" SET is_deployed = 1 WHERE type LIKE '%*';
+
 CREATE TABLE "jobs__code" (
   owner  TEXT NOT NULL,
   digest BLOB NOT NULL,

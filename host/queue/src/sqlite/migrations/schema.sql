@@ -363,7 +363,8 @@ CREATE TABLE "jobs__lifetimes" (
   start_within_ms INTEGER,
   completed_ms    INTEGER,
   cancelled_ms    INTEGER,
-  dead_ms         INTEGER
+  dead_ms         INTEGER,
+  is_deployed     INTEGER NOT NULL DEFAULT 0          -- 1: for deployments, each of which has its own `start_within`
 ) STRICT, WITHOUT ROWID;
 
 -- How much of each rate limit is used up. A row whose arrival time has passed is equivalent to no row.

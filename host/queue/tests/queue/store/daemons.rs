@@ -24,6 +24,7 @@ pub(super) fn daemon(worker: &str) -> Daemon {
             finished_reloads: 1,
             loaded_at_ms: 1_700_000_000_002,
             limited_types: vec!["a".into()],
+            served_patterns: vec!["acme.*".into()],
             changes: vec!["[worker]".into()],
             problems: vec![SettingsProblem { remedy: Remedy::Fix, job_type: None, message: "a \0 b".into() }],
         },

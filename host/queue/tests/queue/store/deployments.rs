@@ -271,3 +271,12 @@ async fn a_deployment_ends_the_lifetime_that_its_type_had_as_a_file() {
     deployment("a", 1).store(&*queue.store).await.unwrap();
     assert_eq!(queue.store.lifetimes().await.unwrap(), ["*", "b"].map(lifetime).into());
 }
+
+#[test]
+async fn a_deployment_keeps_the_lifetime_of_its_types_deployments() {
+    let queue = Queue::fresh();
+    let lifetimes = [(pattern("a"), Lifetime { is_deployed: true, ..Lifetime::default() })];
+    queue.store.set_lifetimes(lifetimes.clone().into()).await.unwrap();
+    deployment("a", 1).store(&*queue.store).await.unwrap();
+    assert_eq!(queue.store.lifetimes().await.unwrap(), lifetimes.into());
+}

@@ -30,7 +30,11 @@ const NONE: Retention = Retention { completed: None, cancelled: None, dead: None
 #[test]
 async fn each_type_has_the_retention_that_is_stored_for_it_or_its_pattern() {
     let queue = Queue::fresh();
-    let kept_for = |completed| Lifetime { start_within: Some(HOUR), retention: Retention { completed, ..NONE } };
+    let kept_for = |completed| Lifetime {
+        start_within: Some(HOUR),
+        retention: Retention { completed, ..NONE },
+        is_deployed: false,
+    };
     let at_once = kept_for(Some(Duration::ZERO));
     queue.store.set_lifetimes([(pattern("long"), at_once), (pattern("acme.*"), kept_for(None))].into()).await.unwrap();
     let later = [(pattern("long"), kept_for(Some(HOUR))), (pattern("acme.short"), at_once)];
