@@ -87,7 +87,7 @@ fn a_plugin_of_the_user_runs_with_its_payload_and_limits() {
     );
 }
 
-#[test]
+#[gate_test]
 fn invalid_options_are_refused() {
     let project = TestProject::new("");
     let sleep = guest("sleep").display().to_string();

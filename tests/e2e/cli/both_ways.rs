@@ -228,7 +228,7 @@ fn the_empty_page_of_another_server_is_no_success() {
     server.join().unwrap();
 }
 
-#[test]
+#[gate_test]
 fn a_url_is_never_replaced_by_the_local_queue() {
     let (project, _) = fixture::project();
     let before = fs::read(project.path("jobq.db")).unwrap();

@@ -32,7 +32,7 @@ fn a_running_job_is_refused() {
     assert_eq!(project.show(&jobs.running)["status"], "running");
 }
 
-#[test]
+#[gate_test]
 fn a_filter_takes_finished_jobs_unless_it_names_other_states() {
     let (project, jobs) = fixture::project();
     let json = |args: &[&str]| -> Value {

@@ -22,7 +22,7 @@ fn bulk(project: &TestProject, lines: &str) -> CommandOutput {
     project.jobq(&["enqueue", "--bulk", "jobs.ndjson"])
 }
 
-#[test]
+#[gate_test]
 fn a_graph_of_jobs_runs_from_its_top_to_its_bottom() {
     let project = project();
     let output = bulk(

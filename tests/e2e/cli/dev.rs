@@ -14,7 +14,7 @@ fn start(project: &TestProject, args: &[&str]) -> Daemon {
     dev
 }
 
-#[test]
+#[gate_test]
 fn scripts_need_no_node_and_each_attempt_is_printed() {
     crate::scripts::compile_engine();
     let project = TestProject::new("[defaults]\nmax_attempts = 2\nbackoff = { base = '1ms', max = '1ms' }\n");

@@ -52,7 +52,7 @@ fn a_command_needs_only_the_variables_of_the_settings_that_it_uses() {
     assert!(!project.path("jobq.db").exists());
 }
 
-#[test]
+#[gate_test]
 fn an_env_file_names_the_daemon_and_the_values_to_deploy() {
     let served = start("");
     let project = project("DATABASE=named.db\nGREETING=development\nAPI_KEY=12345678");

@@ -20,7 +20,7 @@ INSERT INTO jobs (id, type, status, attempts, scheduled_at, completed_at, result
   ('done', 'echo', 'completed', 1, '2026-01-01T00:00:00Z', strftime('%Y-%m-%dT%H:%M:%SZ', 'now'), '[1]');
 INSERT INTO orders VALUES ('done');";
 
-#[test]
+#[gate_test]
 fn a_table_is_imported_with_all_its_jobs_or_not_at_all() {
     let project = TestProject::new("");
     project.plugin("echo", "echo").execute(TABLE);

@@ -57,7 +57,7 @@ const ONLY_SHOWN: [&str; 12] = [
     "other_waits",
 ];
 
-#[test]
+#[gate_test]
 fn a_job_has_the_same_keys_wherever_it_is_printed() {
     let (project, jobs) = fixture::project();
     let mut shown = one(&project, &["show", &jobs.running]);

@@ -25,7 +25,7 @@ fn json(project: &TestProject, args: &[&str]) -> Value {
     serde_json::from_str(&output.stdout).unwrap()
 }
 
-#[test]
+#[gate_test]
 fn a_dry_run_reports_what_the_command_would_do() {
     let project = dead(1_203);
     let reported = json(&project, &["retry", "--type", "echo", "--dry-run"]);

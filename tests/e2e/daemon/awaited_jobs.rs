@@ -87,7 +87,7 @@ fn the_commands_say_which_jobs_are_awaited() {
     assert!(project.jobq(&["why", &id]).stdout.contains(awaited(&job)[0]));
 }
 
-#[test]
+#[gate_test]
 fn cancelling_a_waiting_job_cancels_the_children_that_it_awaits() {
     let project = project();
     let _daemon = project.daemon();
@@ -102,7 +102,7 @@ fn cancelling_a_waiting_job_cancels_the_children_that_it_awaits() {
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'pending'"), 1, "the detached job");
 }
 
-#[test]
+#[gate_test]
 fn the_result_of_a_parent_needs_a_grant_that_a_reload_can_add() {
     let project = project();
     let mut daemon = project.daemon();

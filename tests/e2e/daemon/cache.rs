@@ -112,7 +112,7 @@ fn a_service_without_a_home_keeps_its_cache_and_key_in_its_state_directory() {
     assert!(state.path().join(".local/state/jobq/cache.key").exists());
 }
 
-#[test]
+#[gate_test]
 fn without_a_place_for_the_key_jobs_run_uncached_and_jobq_says_so() {
     let project = project_with("");
     project.plugin("e", "echo");

@@ -74,7 +74,7 @@ fn a_daemon_that_is_killed_leaves_no_compiler() {
     await_end_of(compiler);
 }
 
-#[test]
+#[gate_test]
 fn a_daemon_that_is_stopped_does_not_wait_for_its_compiler() {
     let project = project_with_own_cache();
     project.plugin_bytes("slow", &with_functions(MANY));

@@ -25,7 +25,7 @@ fn an_empty_queue_is_drained_at_once() {
     assert!(drain(&project).contains("drained; no job is left"));
 }
 
-#[test]
+#[gate_test]
 fn it_runs_what_is_due_and_leaves_the_rest() {
     let project = TestProject::new("[defaults]\nbackoff = { base = \"1h\" }\n");
     project.plugin("answers", "answers").plugin("echo", "echo");

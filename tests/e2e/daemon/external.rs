@@ -66,7 +66,7 @@ fn a_payload_that_is_not_utf_8_only_ends_its_own_job() {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn a_job_whose_token_was_set_back_does_not_block_others() {
     let project = TestProject::new("[worker]\nlease = \"1s\"\n[defaults]\nmax_attempts = 1\n");
     project.plugin("sleep", "sleep");

@@ -2,7 +2,7 @@
 
 use crate::project::TestProject;
 
-#[test]
+#[gate_test]
 fn loops_are_stopped_at_their_timeout() {
     let project = TestProject::new("[jobs.spin]\ntimeout = \"1s\"\nmax_attempts = 1\n");
     project.plugin("spin", "spin");

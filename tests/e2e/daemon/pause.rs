@@ -2,7 +2,7 @@
 
 use crate::project::TestProject;
 
-#[test]
+#[gate_test]
 fn jobs_of_a_paused_type_wait_for_its_resume_across_a_restart() {
     let project = TestProject::new("");
     project.plugin("echo", "echo").plugin("other", "echo");

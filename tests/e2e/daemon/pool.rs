@@ -66,7 +66,7 @@ fn a_job_does_not_start_before_its_time() {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn a_type_keeps_its_concurrency_limit_while_others_run() {
     let project = with_journal(4);
     project.plugin("echo", "echo");

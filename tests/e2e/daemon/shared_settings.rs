@@ -26,7 +26,7 @@ fn project() -> TestProject {
     project
 }
 
-#[test]
+#[gate_test]
 fn the_last_daemon_to_load_wins_until_it_stops() {
     let project = project();
     let mut survivor = project.daemon_of(OLD);
@@ -125,7 +125,7 @@ fn a_daemon_whose_handler_does_not_load_leaves_its_retention() {
     assert_eq!(project.count("SELECT count(*) FROM jobs__lifetimes WHERE completed_ms IS NULL"), 1);
 }
 
-#[test]
+#[gate_test]
 fn what_a_stopped_daemon_has_left_behind_is_reported() {
     let project = project();
     let release = project.daemon_of(OLD);

@@ -30,7 +30,7 @@ fn project() -> TestProject {
     project
 }
 
-#[test]
+#[gate_test]
 fn the_sample_requests_produce_a_total_a_mail_and_a_report() {
     let project = project();
     let daemon = project.daemon();

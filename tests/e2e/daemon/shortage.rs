@@ -10,7 +10,7 @@ use crate::project::TestProject;
 /// KiB of address space: enough for a daemon, and less than the memory of one guest.
 const ADDRESS_SPACE: &str = "3145728";
 
-#[test]
+#[gate_test]
 fn a_job_that_the_host_has_no_memory_for_waits_without_losing_an_attempt() {
     let project =
         TestProject::new("[worker]\nconcurrency = 2\n[defaults]\nmax_attempts = 1\n[jobs.e]\nmemory = \"3500MiB\"\n");

@@ -135,7 +135,7 @@ fn a_job_that_waits_for_a_signal_cannot_be_made_due_by_hand() {
     assert_eq!(project.show(&id), before);
 }
 
-#[test]
+#[gate_test]
 fn the_commands_say_what_a_job_waits_for_and_until_when() {
     let project = project();
     let [timed, endless] = [Some(90 * 60_000), None].map(|timeout| start(&project, &[wait("go", timeout)], &[]));

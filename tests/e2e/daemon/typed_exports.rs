@@ -25,7 +25,7 @@ fn result(project: &TestProject, job_type: &str, payload: &str) -> String {
     project.jobq(&["enqueue", job_type, payload, "--wait=5m"]).stdout.trim().to_owned()
 }
 
-#[test]
+#[gate_test]
 fn one_file_serves_a_type_for_each_function_and_is_reloaded_for_those_that_remain() {
     let project = TestProject::new(SETTINGS);
     project.plugin_bytes("math", &math("i64.add", "negate"));

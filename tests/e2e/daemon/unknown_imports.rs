@@ -48,7 +48,7 @@ fn component(body: &str) -> String {
     )
 }
 
-#[test]
+#[gate_test]
 fn only_the_type_with_the_setting_runs_the_plugin() {
     for text in [module(""), component("")] {
         let project = TestProject::new(SETTINGS);

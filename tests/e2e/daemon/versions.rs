@@ -25,7 +25,7 @@ fn assert_jobs_wait_after_a_restart(project: &TestProject, state: &str) {
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn a_version_that_traps_serves_until_the_old_file_is_back_and_its_dead_jobs_can_be_retried() {
     let project = TestProject::new("[defaults]\nmax_attempts = 1\n");
     project.plugin("v", "version_one");
@@ -47,7 +47,7 @@ fn a_version_that_traps_serves_until_the_old_file_is_back_and_its_dead_jobs_can_
     daemon.stop();
 }
 
-#[test]
+#[gate_test]
 fn after_a_restart_the_jobs_of_a_broken_file_wait() {
     let project = TestProject::new("");
     project.plugin("v", "version_one");

@@ -104,7 +104,7 @@ fn a_job_cannot_ask_for_more_than_the_ceiling_either() {
     }
 }
 
-#[test]
+#[gate_test]
 fn a_deployment_sees_only_its_own_variables() {
     let served = start("");
     served.deploy("zeta.a", &with(returning("1"), "secrets", json!({ "THEIRS": "twelve bytes" })));
@@ -261,7 +261,7 @@ fn a_ceiling_whose_memory_needs_a_restart_takes_no_deployment_that_would_run_out
     served.deploy("acme.a", &returning("1"));
 }
 
-#[test]
+#[gate_test]
 fn errors_reveal_nothing_about_other_prefixes() {
     let served = start("enqueue = ['acme.*']\n[jobs.'other.*']\ntimeout = '37s'");
     served.deploy("zeta.invoice_sync", &returning("1"));

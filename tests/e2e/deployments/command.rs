@@ -84,7 +84,7 @@ fn a_project_is_deployed_with_its_settings_secrets_and_schedules() {
     assert_eq!(served.result("acme.greet"), "hola 12 9000");
 }
 
-#[test]
+#[gate_test]
 fn shared_grants_are_deployed_with_the_types_that_list_them() {
     let served = start("");
     let project = project();
@@ -210,7 +210,7 @@ fn a_project_whose_handlers_cannot_be_bundled_is_refused() {
     deploy(&served, &project, &["--no-build"]);
 }
 
-#[test]
+#[gate_test]
 fn a_bundle_that_may_be_out_of_date_is_only_deployed_on_request() {
     let served = start("");
     let project = project();

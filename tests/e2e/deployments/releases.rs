@@ -60,7 +60,7 @@ fn a_rollback_restores_what_a_release_changed_and_removes_what_it_added() {
     assert_eq!(served.remote(&project, &["rollback"]).code, 3);
 }
 
-#[test]
+#[gate_test]
 fn a_release_that_has_been_built_on_cannot_be_rolled_back() {
     let served = start("");
     let project = project(GOOD);
@@ -71,7 +71,7 @@ fn a_release_that_has_been_built_on_cannot_be_rolled_back() {
     assert_eq!([served.result("acme.a"), served.result("acme.b")], ["hotfix", "version one"]);
 }
 
-#[test]
+#[gate_test]
 fn a_rollback_must_fit_the_current_ceiling_and_cannot_be_rolled_back() {
     let served = start("timeout = '9s'");
     let roll_back = |release: &str| served.acme("POST", &format!("/v1/releases/{release}/rollback"), &Value::Null);
@@ -86,7 +86,7 @@ fn a_rollback_must_fit_the_current_ceiling_and_cannot_be_rolled_back() {
     assert_eq!(served.result("acme.a"), "1");
 }
 
-#[test]
+#[gate_test]
 fn a_rollback_needs_a_version_that_is_still_stored() {
     let served = start("");
     let roll_back = || served.acme("POST", "/v1/releases/latest/rollback", &Value::Null);
@@ -102,7 +102,7 @@ fn a_rollback_needs_a_version_that_is_still_stored() {
     assert_eq!(served.result("acme.a"), "5");
 }
 
-#[test]
+#[gate_test]
 fn a_request_can_carry_four_files_of_the_largest_size() {
     let served = start("max_code = '1MiB'");
     let release = |files: usize| {
@@ -131,7 +131,7 @@ fn a_rollback_brings_back_nothing_that_has_been_deleted() {
     assert!(restored.contains("acme.b") && !restored.contains("acme.a") && !restored.contains("nightly"), "{restored}");
 }
 
-#[test]
+#[gate_test]
 fn a_limited_token_neither_skips_nor_pushes_out_a_release_that_it_cannot_see() {
     let served = start("");
     served.deploy("acme.old", &returning("1"));
@@ -147,7 +147,7 @@ fn a_limited_token_neither_skips_nor_pushes_out_a_release_that_it_cannot_see() {
     assert_eq!(served.send_as("root", "POST", "/v1/releases/2/rollback", "").status, 200);
 }
 
-#[test]
+#[gate_test]
 fn code_is_stored_once_and_a_deploy_without_changes_is_no_release() {
     let served = start("");
     let project = project(GOOD);
@@ -189,7 +189,7 @@ fn a_deploy_grants_only_what_the_project_does_and_shows_each_change() {
     assert_eq!(details, expected);
 }
 
-#[test]
+#[gate_test]
 fn a_type_moves_out_of_the_sandbox_and_back_with_its_limits() {
     let served = start(&token("worker", "'work'"));
     let settings =
@@ -217,7 +217,7 @@ fn a_type_moves_out_of_the_sandbox_and_back_with_its_limits() {
     claim().refusal(400, "bad_request", &["run by a deployment"]);
 }
 
-#[test]
+#[gate_test]
 fn a_deployment_selects_directories_by_their_guest_path() {
     let data = tempfile::tempdir().unwrap();
     fs::write(data.path().join("name"), "of the daemon").unwrap();

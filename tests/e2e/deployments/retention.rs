@@ -37,7 +37,7 @@ fn a_type_that_is_served_by_name_keeps_its_retention_and_its_deadline() {
     add_completed(&first, &["acme.a", "zeta.a"]);
 
     let other = join(&first, &keeping("zeta.*", "1s"));
-    other.project.await_count(&old_job("zeta.a"), 0);
+    first.await_count(&old_job("zeta.a"), 0);
     assert_eq!(first.count(&old_job("acme.a")), 1);
 
     other.deploy("acme.a", &with(wasm("echo"), "settings", json!({ "start_within": "1s" })));
@@ -55,12 +55,12 @@ fn the_narrowest_pattern_decides_for_as_long_as_its_daemon_runs() {
         dedicated.result("acme.eu.a");
         add_completed(&first, &["acme.eu.a", "acme.b"]);
 
-        let general = join(&first, &keeping("acme.*", "1s"));
-        general.project.await_count(&old_job("acme.b"), 0);
+        let _general = join(&first, &keeping("acme.*", "1s"));
+        first.await_count(&old_job("acme.b"), 0);
         assert_eq!(first.count(&old_job("acme.eu.a")), 1, "{narrow}");
 
         dedicated.daemon.stop();
-        general.project.await_count(&old_job("acme.eu.a"), 0);
+        first.await_count(&old_job("acme.eu.a"), 0);
     }
 }
 

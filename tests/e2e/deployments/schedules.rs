@@ -56,7 +56,7 @@ fn a_schedule_stays_within_its_tokens_types_and_its_ceiling() {
     assert_eq!(served.project.count("SELECT count(*) FROM jobs__schedules"), 3);
 }
 
-#[test]
+#[gate_test]
 fn a_schedule_catches_up_on_more_occurrences_than_max_pending_allows_at_once() {
     let served = start("max_pending = 2");
     served.deploy("acme.a", &returning("1"));

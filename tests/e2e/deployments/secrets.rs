@@ -43,7 +43,7 @@ fn a_secret_is_in_no_response_log_or_row() {
     assert!(seen.contains("ONE") && !seen.contains(VALUE));
 }
 
-#[test]
+#[gate_test]
 fn a_redeployment_keeps_all_secrets_or_those_that_it_names() {
     let served = start("");
     served.deploy("acme.a", &measuring(json!({ "ONE": VALUE, "TWO": "twelve bytes" })));

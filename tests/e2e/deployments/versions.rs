@@ -188,7 +188,7 @@ fn deploying_needs_a_token_with_the_role_and_a_ceiling() {
     assert_eq!(served.send_as("root", "PUT", "/v1/types/acme.a", &deployment).status, 201);
 }
 
-#[test]
+#[gate_test]
 fn stored_settings_that_cannot_be_read_are_never_taken_for_none() {
     let served = start("");
     served.deploy("acme.a", &with(returning("1"), "settings", json!({ "timeout": "1s" })));

@@ -65,7 +65,7 @@ fn a_successor_and_finite_fan_out_ignore_the_backlog() {
     });
 }
 
-#[test]
+#[gate_test]
 fn options_and_dependencies_are_limited() {
     let project = TestProject::new("[jobs.follow]\nenqueue = ['leaf']");
     let _daemon = project.plugin("follow", "follow").daemon();

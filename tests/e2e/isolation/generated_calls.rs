@@ -33,19 +33,19 @@ const GUEST_POOL_MIB: usize = 64;
 /// The functions that create the resources of WASI 0.2, and those of 0.3.
 const RESOURCES: [&str; 2] = [include_str!("resources.wat"), include_str!("async_resources.wat")];
 
-#[test]
+#[gate_test]
 fn preview1_survives_extreme_arguments() {
     let main = "(call $fd_read [0] (call $buffer [4]) [0]) (local.set $a [*0x100000])
                 (call $open ['file']) (call $buffer [0x80000])";
     run(&imports::preview1(), "", |cases| guest::program(cases, &format!("{main} {}", dispatch())));
 }
 
-#[test]
+#[gate_test]
 fn components_survive_extreme_arguments() {
     run_component(World::Wasi2, RESOURCES[0], guest::handler);
 }
 
-#[test]
+#[gate_test]
 fn components_for_wasi_0_3_survive_extreme_arguments() {
     run_component(World::Wasi3, RESOURCES[1], guest::async_handler);
 }

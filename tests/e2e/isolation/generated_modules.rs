@@ -14,7 +14,7 @@ use super::seeds;
 /// The number of plugins that are installed at once.
 const BATCH: usize = 50;
 
-#[test]
+#[gate_test]
 fn the_daemon_survives_random_modules() {
     let arena = Arena::start("");
     let config = config();

@@ -14,7 +14,7 @@ fn typescript_may_have_an_enum() {
     assert_eq!(run(source, r#"{"n": 21}"#).result(), 42);
 }
 
-#[test]
+#[gate_test]
 fn a_payload_may_be_any_json_value() {
     for payload in ["[1,2]", "\"text\"", "3", "null"] {
         assert_eq!(run(&returning("[payload]"), payload).result().to_string(), format!("[{payload}]"));
@@ -61,7 +61,7 @@ fn a_script_that_keeps_allocating_reaches_its_memory_limit_even_if_it_catches_th
     assert!(error.contains("memory limit of 48.0 MiB") && !error.contains("wasm function"), "{error}");
 }
 
-#[test]
+#[gate_test]
 fn a_snapshot_that_exceeds_the_memory_limit_is_out_of_memory() {
     let project = project("[jobs.small]\nmemory = \"48MiB\"\n");
     project.script("small.js", &format!("const zeros = new Uint8Array(64 << 20)\n{}", returning("zeros.length")));

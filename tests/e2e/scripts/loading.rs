@@ -64,7 +64,7 @@ fn top_level_randomness_and_time_differ_between_attempts() {
     assert!(report.contains("handler, a script") && report.contains("runs in every attempt"), "{report}");
 }
 
-#[test]
+#[gate_test]
 fn no_state_leaks_between_attempts_or_scripts() {
     let project = project("[worker]\nconcurrency = 1\n");
     let handler = returning("[++count, globalThis.attempts = (globalThis.attempts ?? 0) + 1, globalThis.owners]");
@@ -98,7 +98,7 @@ fn top_level_code_that_creates_too_much_data_runs_in_the_attempt() {
     assert!(attempt.0.stderr.contains("of data, so all of it runs in every attempt"), "{attempt:?}");
 }
 
-#[test]
+#[gate_test]
 fn only_the_top_level_code_from_the_first_effect_on_runs_in_the_attempt() {
     // The loop needs far more fuel than the attempt has, but a load isn't metered.
     let source = "let sum = 0\nfor (let n = 0; n < 2_000_000; n++) sum += n\nconst key = process.env.KEY\n";

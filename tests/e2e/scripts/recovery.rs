@@ -84,7 +84,7 @@ fn a_wait_reports_a_replaced_child_as_cancelled() {
     }
 }
 
-#[test]
+#[gate_test]
 fn a_later_step_can_depend_on_a_child_whose_key_was_taken_before_its_commit() {
     let project = flow_with(
         "dirs = [{ host = 'shared', guest = '/shared', write = true }]",

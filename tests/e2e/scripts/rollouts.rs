@@ -88,7 +88,7 @@ const OVERLAP: &str = "
     if (ctx.attempt === 2) throw new Error('crash')
     return [charge, isPatched]";
 
-#[test]
+#[gate_test]
 fn old_code_that_continues_after_a_patch_decides_the_branch() {
     let project = flow(OVERLAP);
     let _daemon = project.daemon();
@@ -97,7 +97,7 @@ fn old_code_that_continues_after_a_patch_decides_the_branch() {
     assert_eq!(steps(&project.show(&id)), ["charge finished", "label finished"]);
 }
 
-#[test]
+#[gate_test]
 fn old_code_does_not_undo_a_patch_that_a_step_has_followed() {
     let project = flow(OVERLAP);
     let _daemon = project.daemon();
@@ -105,7 +105,7 @@ fn old_code_does_not_undo_a_patch_that_a_step_has_followed() {
     assert_eq!(result(&project, &id), json!(["authorised", true]));
 }
 
-#[test]
+#[gate_test]
 fn a_patch_inside_a_step_outlasts_a_step_that_begins_beside_it() {
     let project = flow(
         "const inner = async (earlierTries) => {

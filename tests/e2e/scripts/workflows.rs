@@ -104,7 +104,7 @@ fn a_saga_refunds_only_a_final_failure_and_a_plain_retry_does_not_ship_then() {
     }
 }
 
-#[test]
+#[gate_test]
 fn a_job_that_died_of_a_step_completes_after_a_fix_and_a_plain_retry() {
     let project = flow(SAGA);
     let _daemon = project.daemon();
@@ -248,7 +248,7 @@ fn a_race_of_signals_and_a_sleep_has_one_winner() {
     }
 }
 
-#[test]
+#[gate_test]
 fn parallel_sleeps_begin_together_and_do_not_interrupt_a_step() {
     let project = flow(
         "const slow = ctx.step('slow', () => new Promise((resolve) => setTimeout(resolve, 300, 'done')))
@@ -377,7 +377,7 @@ fn a_step_can_start_as_many_jobs_as_a_wait_covers_and_more_is_fatal_at_once() {
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE type = 'unserved'"), 10_000);
 }
 
-#[test]
+#[gate_test]
 fn a_retry_cannot_start_inside_a_stored_step() {
     let project = flow(
         "const work = () => new Promise((resolve) => setTimeout(resolve, 5, ctx.attempt))
@@ -423,7 +423,7 @@ fn a_retry_cannot_start_in_a_branch_that_has_lost_a_race_with_a_wait() {
     }
 }
 
-#[test]
+#[gate_test]
 fn why_suggests_a_retry_that_is_accepted() {
     let project = flow(
         "const work = () => new Promise((resolve) => setTimeout(resolve, 5, 'done'))

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::client::Served;
 
-#[test]
+#[gate_test]
 fn changes_are_announced_and_a_client_that_comes_back_misses_nothing() {
     let served = Served::with("", &["echo", "answers"]);
     let mut events = served.follow("/v1/events", &[]);

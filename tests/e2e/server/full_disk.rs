@@ -281,7 +281,7 @@ fn a_step_that_fails_after_another_has_waited_for_room_keeps_its_try() {
     assert_eq!(served.get(&format!("/v1/jobs/{id}?wait=60s"))["status"], "completed");
 }
 
-#[test]
+#[gate_test]
 fn below_the_disk_reserve_a_release_is_refused_but_a_rollback_is_not() {
     let served = start("");
     served.deploy("acme.a", &returning("1"));

@@ -37,7 +37,7 @@ impl Served {
     }
 }
 
-#[test]
+#[gate_test]
 fn claims_that_keep_failing_are_reported_until_they_succeed() {
     // Every claim of this type writes to the table of rates.
     let mut served = Served::with("[jobs.echo]\nrate = '9/1s'", &["echo"]);
@@ -53,7 +53,7 @@ fn claims_that_keep_failing_are_reported_until_they_succeed() {
     served.await_readiness(200);
 }
 
-#[test]
+#[gate_test]
 fn a_job_that_cannot_be_claimed_is_reported_by_id_and_stops_no_other() {
     let mut served = Served::with("", &["echo"]);
     served.await_readiness(200);

@@ -12,7 +12,7 @@ use super::client::{Served, token};
 /// Tests with hundreds of sockets take turns, to stay within a limit of 1,024 descriptors.
 static MANY_SOCKETS: Mutex<()> = Mutex::new(());
 
-#[test]
+#[gate_test]
 fn clients_that_never_finish_a_request_keep_nobody_out() {
     let _turn = MANY_SOCKETS.lock();
     let served = Served::with("", &["echo"]);

@@ -22,7 +22,7 @@ fn replace(first: Served, settings: &str) -> (TestProject, Served) {
     (first.project, Served::start(second))
 }
 
-#[test]
+#[gate_test]
 fn a_lost_attempt_is_not_repeated_if_its_claim_forbids_that() {
     let first = claiming("dead_on = [\"lost\"]\ntimeout = \"1h\"", "[worker]\nlease = \"3s\"");
     let id = first.add(&json!({}));
@@ -32,7 +32,7 @@ fn a_lost_attempt_is_not_repeated_if_its_claim_forbids_that() {
     assert_eq!(second.outcomes(&id), ["lost"]);
 }
 
-#[test]
+#[gate_test]
 fn an_attempt_keeps_the_lease_the_deadline_and_the_limits_of_its_claim() {
     let first = claiming("max_attempts = 1\ntimeout = \"1h\"\nmax_result = \"10B\"", "[worker]\nlease = \"1h\"");
     let long = first.add(&json!({}));

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::client::Served;
 use crate::project::{TestProject, guest_digest};
 
-#[test]
+#[gate_test]
 fn lists_are_filtered_and_come_in_pages() {
     let served = Served::with("", &["echo", "answers"]);
     let project = &served.project;

@@ -155,7 +155,7 @@ fn a_route_without_a_test_of_its_scope_is_refused_to_a_limited_token() {
     }
 }
 
-#[test]
+#[gate_test]
 fn no_route_shows_or_changes_another_type() {
     let served = start();
     let (dead, lease) = run(&served, "root", "hidden");

@@ -22,7 +22,7 @@ fn clients_that_hang_do_not_delay_the_end() {
     served.daemon.stop_within(Duration::ZERO);
 }
 
-#[test]
+#[gate_test]
 fn a_daemon_that_stops_claims_nothing_but_serves_everything_else() {
     let mut served = Served::with(DRAINING, &["sleep"]);
     let claim = r#"{"types": ["remote"]}"#;
@@ -88,7 +88,7 @@ fn a_paused_daemon_claims_nothing_whichever_daemon_is_asked() {
     other.stop();
 }
 
-#[test]
+#[gate_test]
 fn a_daemon_that_stops_leaves_only_the_database() {
     let served = Served::with("", &["echo"]);
     let line = format!("{{\"type\": \"echo\", \"payload\": \"{}\", \"in\": \"1h\"}}\n", "x".repeat(3_000));

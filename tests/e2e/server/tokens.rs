@@ -57,7 +57,7 @@ fn an_idempotency_key_belongs_to_its_token_across_rotation() {
     assert_eq!(enqueue("new"), first);
 }
 
-#[test]
+#[gate_test]
 fn revoking_or_narrowing_a_token_ends_its_streams_polls_and_uploads() {
     let served = Served::with(&settings("ana", ""), &[]);
     let id = served.project.enqueue("invoice", "1", &["--in", "1h"]);

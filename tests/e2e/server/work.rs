@@ -296,7 +296,7 @@ fn limits_hold_for_workers_whichever_types_the_daemon_runs_itself() {
     assert_eq!(served.claim("0s", 2).len(), 1);
 }
 
-#[test]
+#[gate_test]
 fn every_worker_that_waits_is_served() {
     const WORKERS: usize = 40;
     let served = Served::external("");

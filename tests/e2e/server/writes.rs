@@ -133,7 +133,7 @@ fn jobs_are_changed_manually_and_the_record_says_by_whom() {
     served.send("DELETE", &path, &[], "").problem(404, "not_found");
 }
 
-#[test]
+#[gate_test]
 fn the_jobs_of_a_filter_are_changed_together() {
     let served = Served::with("", &["echo", "answers"]);
     for number in 0..3 {

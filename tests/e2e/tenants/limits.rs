@@ -37,7 +37,7 @@ fn a_type_that_no_daemon_has_loaded_is_shown_with_its_own_limits() {
     assert_eq!(served.sign_up("zeta").expect(200, "GET", path, &Value::Null)["plugins"], json!([]));
 }
 
-#[test]
+#[gate_test]
 fn a_deployment_that_omits_a_limit_gets_the_default_capped_by_its_ceiling() {
     let served = start("max_attempts = 25\nmax_result = '2B'");
     let acme = served.sign_up("acme");
@@ -137,7 +137,7 @@ fn neither_redeploying_nor_a_new_type_refills_the_rate() {
     }
 }
 
-#[test]
+#[gate_test]
 fn a_loop_without_calls_is_billed_whether_it_times_out_or_its_job_is_deleted() {
     let served = start("wasm = true\ntimeout = '1h'");
     let acme = served.sign_up("acme");

@@ -9,7 +9,7 @@ use crate::deployments::support::{returning, with};
 use crate::project::TestProject;
 use crate::server::client::{Served, token};
 
-#[test]
+#[gate_test]
 fn a_tenant_gets_its_token_once_and_uses_it_at_any_daemon() {
     let first = start("");
     let second = join(&first.project, "");
@@ -171,7 +171,7 @@ fn the_jobs_of_a_suspended_tenant_expire_by_the_deadline_of_its_plan() {
     assert_eq!(served.project.await_status("late", "cancelled")["error"], "expired");
 }
 
-#[test]
+#[gate_test]
 fn a_new_plan_applies_to_deployed_types_and_a_missing_one_suspends() {
     let served = start("[plans.small]\nmax_result = '1B'");
     let acme = served.sign_up("acme");
@@ -194,10 +194,10 @@ fn a_daemon_that_is_dedicated_to_a_tenant_decides_its_retention_for_as_long_as_i
     dedicated.project.await_count("SELECT count(*) FROM jobs__lifetimes WHERE type = 'shop.*'", 1);
     add_completed(&dedicated.project, &["shop.a", "blog.a"]);
 
-    let general = join(&dedicated.project, &keeping("*", "1s"));
-    general.project.await_count(&old_job("blog.a"), 0);
-    assert_eq!(general.project.count(&old_job("shop.a")), 1);
+    let _general = join(&dedicated.project, &keeping("*", "1s"));
+    dedicated.project.await_count(&old_job("blog.a"), 0);
+    assert_eq!(dedicated.project.count(&old_job("shop.a")), 1);
 
     dedicated.daemon.stop();
-    general.project.await_count(&old_job("shop.a"), 0);
+    dedicated.project.await_count(&old_job("shop.a"), 0);
 }

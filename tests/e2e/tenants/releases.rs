@@ -49,7 +49,7 @@ fn other_code_cannot_be_stored_under_a_digest() {
     assert_eq!(served.project.count("SELECT count(*) FROM jobs__code"), 0);
 }
 
-#[test]
+#[gate_test]
 fn a_tenant_neither_sees_nor_changes_the_releases_of_others() {
     let served = start("wasm = true\n[jobs.'ops.*']");
     let acme = served.sign_up("acme");

@@ -161,7 +161,7 @@ async fn unusable_roots_are_never_ignored() {
     }
 }
 
-#[test]
+#[gate_test]
 async fn trusted_roots_count_against_the_memory_limit() {
     let to = at("localhost", &trusted("localhost").await);
     let outcome = async |padding: usize| {

@@ -121,7 +121,7 @@ async fn ended_streams_give_their_handles_back() {
     assert_eq!(kept(&run.handle.take_lines(), Source::Stdout), (500, 500));
 }
 
-#[test]
+#[gate_test]
 async fn an_attempt_lasts_until_its_tasks_end() {
     let late = json!([{"op": "spawn", "ops": [{"op": "sleep", "ms": 20}, {"op": "log", "text": "late"}]}]);
     for plugin in [guest("wasi3", Metering::Time), AS_SERVICE.clone(), AS_COMMAND.clone()] {
@@ -212,7 +212,7 @@ async fn a_cancelled_request_closes_its_connection() {
     assert_eq!(results(&run).await, ["200 seen"; 2]);
 }
 
-#[test]
+#[gate_test]
 async fn a_piped_upload_is_finished_after_an_early_response() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("file"), vec![b'x'; 20 * MIB]).unwrap();
@@ -316,7 +316,7 @@ async fn files_outside_the_grants_are_denied_and_logged() {
     assert!(log.contains("write = true") && log.contains("/etc/a"), "{log}");
 }
 
-#[test]
+#[gate_test]
 async fn a_pipe_inside_the_host_costs_fuel() {
     let copy = json!([{"op": "file", "do": "copy", "path": "/dev/zero", "to": "/dev/null"}]);
     let mut run = Run::of(guest("wasi3", Metering::Fuel), &copy.to_string());
@@ -327,7 +327,7 @@ async fn a_pipe_inside_the_host_costs_fuel() {
 }
 
 /// The echo server stops reading unless the guest reads too, so both directions have to wait at once.
-#[test]
+#[gate_test]
 async fn a_connection_sends_and_receives_at_once() {
     let plain = Server::doing(|stream, _| async { _ = echo(stream).await }).await;
     let encrypted = secure(acceptor(&AUTHORITY, "localhost", false, &[])).await;

@@ -25,7 +25,7 @@ fn an_instance_is_kept_only_after_a_completed_attempt_that_left_nothing_open() {
     }
 }
 
-#[test]
+#[gate_test]
 fn an_idle_instance_is_discarded_when_its_connection_closes() {
     let echo = Echo::start();
     let served = javascript(&echo.grant());

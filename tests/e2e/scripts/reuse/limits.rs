@@ -40,7 +40,7 @@ fn every_budget_starts_afresh_and_still_applies() {
     }
 }
 
-#[test]
+#[gate_test]
 fn a_warm_attempt_is_stopped_at_its_limits_of_time_and_memory() {
     let served = javascript("timeout = '1s'\nmemory = '32MiB'");
     served.act("nothing").fresh_value();
@@ -63,7 +63,7 @@ fn a_job_that_earlier_ones_have_left_too_little_memory_completes_in_its_retry() 
     assert_eq!(served.project.await_status(&id, "completed")["attempts_log"][1]["warm"], false);
 }
 
-#[test]
+#[gate_test]
 fn dead_on_applies_once_a_fresh_instance_has_run_out_of_fuel_too() {
     let served = javascript("fuel = 50_000_000\nbackoff = { base = '1ms' }\ndead_on = ['out_of_fuel']");
     served.act("nothing").fresh_value();
