@@ -12,14 +12,17 @@ fn it_waits_for_the_first_line_and_ends_with_the_job() {
     let project = TestProject::new("");
     project.plugin("context", "context");
     let id = project.enqueue("context", "{}", &[]);
-    let follower = project.command(&["logs", "-f", &id]).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut follower =
+        project.command(&["logs", "-f", &id]).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut notes = BufReader::new(follower.stderr.take().unwrap()).lines().map(Result::unwrap);
+    assert_eq!(notes.next().unwrap(), "-- the job is pending");
     let daemon = project.daemon();
     let output = follower.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(0));
     let lines = String::from_utf8(output.stdout).unwrap();
     assert_eq!(lines, project.jobq(&["logs", &id]).stdout);
     assert_eq!(lines.lines().count(), 6, "{lines}");
-    assert!(String::from_utf8(output.stderr).unwrap().ends_with("-- the job is completed\n"));
+    assert_eq!(notes.last().unwrap(), "-- the job is completed");
     daemon.stop();
 }
 
