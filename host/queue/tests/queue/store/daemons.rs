@@ -123,6 +123,11 @@ async fn a_daemon_learns_that_another_has_stopped_or_written_shared_settings() {
     assert!(has_changed().await);
     queue.store.set_lifetimes([(pattern("a"), Lifetime::default())].into()).await.unwrap();
     assert!(has_changed().await);
+    queue.store.forget_lifetime(pattern("b")).await.unwrap();
+    assert!(!has_changed().await);
+    queue.store.forget_lifetime(pattern("a")).await.unwrap();
+    assert!(has_changed().await);
+    assert!(queue.store.lifetimes().await.unwrap().is_empty());
     queue.store.retire(&WorkerName::new("two")).await.unwrap();
     assert!(has_changed().await);
 }
