@@ -69,7 +69,6 @@ fn a_type_that_is_not_deployed_keeps_the_retention_of_its_file() {
     let first = TestProject::new("");
     let with_file = join(&first, &keeping("acme.a", "off"));
     with_file.project.plugin("acme.a", "echo");
-    with_file.result("acme.a");
     first.await_count("SELECT count(*) FROM jobs__lifetimes WHERE type = 'acme.a' AND NOT is_deployed", 1);
     with_file.daemon.stop();
     add_completed(&first, &["acme.a", "unserved"]);
