@@ -33,6 +33,7 @@ pub(super) enum Fact {
     Rescued(Vec<Id>),
     Paused(PauseScope, Option<Pause>),
     Limited(JobType, TypeLimits),
+    Activated(JobType),
 }
 
 #[derive(Default)]
@@ -279,6 +280,7 @@ impl Oracle {
                     self.starts.retain(|(name, ..)| name != job_type.as_str());
                 }
             }
+            Fact::Activated(job_type) => self.check_activation(job_type, before, now)?,
             Fact::Edited(id) => {
                 self.known.get_mut(id).unwrap().ready_at = None;
                 self.waits(id).rescheduled();
@@ -289,6 +291,18 @@ impl Oracle {
             }
             Fact::Deleted(_) | Fact::Pruned(_) => {}
         }
+        Ok(())
+    }
+
+    /// Checks that a new version has made the stuck jobs of its type due, and has changed nothing else.
+    fn check_activation(&self, job_type: &JobType, before: &[Job], now: Timestamp) -> Checked {
+        let mut expected = before.to_vec();
+        for job in &mut expected {
+            if job.job_type == job_type.as_str() && job.stuck_since.is_some() {
+                job.scheduled_at = job.scheduled_at.min(now);
+            }
+        }
+        ensure!(self.jobs == expected, "a new version of {job_type} must wake its stuck jobs, and no others");
         Ok(())
     }
 

@@ -183,6 +183,7 @@ impl Run {
             Operation::Activate { job_type, version } => {
                 self.versions.insert(named(job_type), Digest([version; 32]));
                 store.activate_versions(vec![(named(job_type), Digest([version; 32]))]).await?;
+                return Ok(Fact::Activated(named(job_type)));
             }
             Operation::SetSchedules(minutes, keeps_first) => {
                 let specs = SCHEDULES.into_iter().zip(minutes).filter_map(|(name, every)| Some(schedule(name, every?)));
