@@ -382,9 +382,10 @@ impl Oracle {
             {
                 holder = Some(oldest.id.clone());
             }
+            // A plain `INSERT` or a clock that was set back can leave several holds. The one that ends last counts.
             let now = self.now;
-            let completed =
-                self.jobs.iter().filter(has_key).find(|old| old.status == Status::Completed && old.unique_until > now);
+            let still_holds = |old: &&Job| old.status == Status::Completed && old.unique_until > now;
+            let completed = self.jobs.iter().filter(has_key).filter(still_holds).max_by_key(|old| old.unique_until);
             let id = if self.job(&job.id).is_some() {
                 added.push(job);
                 holder.inspect(|holder| self.record_successor(&job.id, holder));
