@@ -274,3 +274,140 @@ pub(crate) fn served_types(daemon: &Daemon) -> impl Iterator<Item = &str> {
     };
     daemon.plugins.iter().filter(is_served).map(|plugin| plugin.job_type.as_str())
 }
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use jobq_queue::{PluginState, Retention, RetentionByType, SettingsReport, Timestamp, TypeSet};
+
+    use super::*;
+    use crate::{Ceiling, ServedTypes};
+
+    /// A deployed type, which every daemon serves.
+    const TYPE: &str = "acme.eu.a";
+
+    const SETUPS: [Setup; 6] = [
+        Setup { types: "acme.*", has_file: false },
+        Setup { types: "acme.eu.*", has_file: false },
+        Setup { types: TYPE, has_file: false },
+        Setup { types: "acme.*", has_file: true },
+        Setup { types: "acme.eu.*", has_file: true },
+        Setup { types: TYPE, has_file: true },
+    ];
+
+    type Lifetimes = BTreeMap<TypePattern, Lifetime>;
+
+    #[derive(Clone, Copy, Debug)]
+    struct Setup {
+        /// The value of `worker.types`.
+        types: &'static str,
+        /// Whether a file overrides the deployment of [`TYPE`].
+        has_file: bool,
+    }
+
+    impl Setup {
+        /// Returns whether this daemon decides, although `later` has loaded its settings after it. A file beats a
+        /// deployment, and a narrower pattern beats a wider one.
+        fn beats(self, later: Self) -> bool {
+            let is_narrower = TypePattern::wildcards_of(self.types).any(|wider| wider == later.types);
+            !later.has_file && (self.has_file || (is_narrower && self.types != later.types))
+        }
+    }
+
+    /// Returns a daemon that has loaded its settings at `loaded_at`, and whose retention differs from all others'.
+    fn daemon(setup: Setup, loaded_at: u8) -> Announced {
+        let mut options = WorkerOptions {
+            types: ServedTypes::Only(TypeSet::from_iter([TypePattern::parse(setup.types).unwrap()])),
+            retention: Retention { completed: Some(Duration::from_secs(loaded_at.into())), ..Retention::default() },
+            ..WorkerOptions::default()
+        };
+        options.job_types.set_pattern(TypePattern::parse("acme.*").unwrap(), Ceiling::default());
+
+        let mut sources = BTreeMap::from([(setup.types, PluginSource::Deployment)]);
+        if setup.has_file {
+            sources.insert(TYPE, PluginSource::File(format!("{TYPE}.wasm")));
+        }
+        let report = Daemon {
+            worker: loaded_at.to_string(),
+            pid: 1,
+            started_at: Timestamp::from_millis(0),
+            seen_at: Timestamp::from_millis(0),
+            slots: 1,
+            busy: 0,
+            paused_at: None,
+            failure: None,
+            schedules: Vec::new(),
+            plugins: sources.into_iter().map(|(name, source)| serving(name, source)).collect(),
+            external_workers: Vec::new(),
+            settings: SettingsReport {
+                loaded_at_ms: loaded_at.into(),
+                served_patterns: options.served_patterns().into_iter().collect(),
+                ..SettingsReport::default()
+            },
+        };
+        Announced { options: Arc::new(options), limits: BTreeMap::new(), report }
+    }
+
+    fn serving(name: &str, source: PluginSource) -> PluginReport {
+        PluginReport {
+            job_type: name.to_owned(),
+            source,
+            state: PluginState::Serving,
+            digest: None,
+            reason: None,
+            since: Timestamp::from_millis(0),
+            attempts: 0,
+        }
+    }
+
+    /// Carries out the plan of `own`, which is one of the `running` daemons. Returns whether it wrote anything.
+    fn reconcile(own: &Announced, running: &[Announced], lifetimes: &mut Lifetimes) -> bool {
+        let reports = running.iter().map(|daemon| daemon.report.clone());
+        let others: Vec<Daemon> = reports.filter(|report| *report != own.report).collect();
+        let has_override = lifetimes.get(TYPE).is_some_and(|lifetime| !lifetime.is_deployed);
+        let mut deployed = Vec::new();
+        if has_override && !own.report.overrides(TYPE) {
+            deployed.push(JobType::parse(TYPE).unwrap());
+        }
+        let stored =
+            Stored { schedules: Vec::new(), types: TypeStates::default(), lifetimes: lifetimes.clone(), deployed };
+
+        let plan = Member { own, previous: None, others: &others }.plan(&stored);
+        let has_written = !plan.lifetimes.is_empty() || !plan.removed_lifetimes.is_empty();
+        lifetimes.extend(plan.lifetimes);
+        lifetimes.retain(|types, _| !plan.removed_lifetimes.contains(types));
+        has_written
+    }
+
+    /// Lets the daemons take turns until none of them writes. Returns `false` if they don't stop.
+    fn settle(running: &[Announced], lifetimes: &mut Lifetimes) -> bool {
+        for _ in 0..10 {
+            let writers = running.iter().filter(|own| reconcile(own, running, lifetimes)).count();
+            if writers == 0 {
+                return true;
+            }
+        }
+        false
+    }
+
+    #[test]
+    fn two_daemons_agree_on_a_lifetime_and_stop_rewriting_it() {
+        for stopped in SETUPS {
+            for first in SETUPS {
+                for second in SETUPS {
+                    let mut lifetimes = Lifetimes::new();
+                    assert!(settle(&[daemon(stopped, 1)], &mut lifetimes));
+
+                    let running = [daemon(first, 2), daemon(second, 3)];
+                    let case = format!("{first:?} and {second:?}, after {stopped:?}");
+                    assert!(settle(&running, &mut lifetimes), "{case}");
+
+                    let winner = if first.beats(second) { &running[0] } else { &running[1] };
+                    let retention = RetentionByType::new(Retention::default(), &lifetimes);
+                    assert_eq!(retention.of(TYPE), winner.options.retention, "{case}");
+                }
+            }
+        }
+    }
+}
