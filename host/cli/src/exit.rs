@@ -77,7 +77,9 @@ pub(crate) fn code_of(error: &anyhow::Error) -> Code {
         return match error {
             OpenError::Missing(_) => Code::NotFound,
             OpenError::Conflict(_) => Code::Conflict,
-            OpenError::ReadOnly(_) | OpenError::Unreachable(_) | OpenError::Failed(_) => Code::Unexpected,
+            OpenError::Older(_) | OpenError::ReadOnly(_) | OpenError::Unreachable(_) | OpenError::Failed(_) => {
+                Code::Unexpected
+            }
         };
     }
 

@@ -7,6 +7,7 @@
 
 mod engine;
 mod liveness;
+mod migration;
 pub mod model;
 mod open;
 mod ops;
@@ -41,7 +42,9 @@ pub use self::model::release::{
 };
 pub use self::model::request::{KeyedResponse, RequestKey};
 pub use self::model::retention::{Lifetime, Pruned, Retention, RetentionByType};
-pub use self::model::rules::{AttemptRules, ExternalRules, RulesByType, RunningAttempt, TypeRules, attempt_timeout};
+pub use self::model::rules::{
+    AttemptRules, ExternalRules, RulesByType, RulesOf, RunningAttempt, TypeRules, attempt_timeout,
+};
 pub use self::model::schedule::{
     DueSchedules, NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, Tick, Ticked,
 };

@@ -67,6 +67,9 @@ pub enum OpenError {
     /// The queue's name belongs to something else, or a newer version of jobq has migrated the queue.
     #[error("{0}")]
     Conflict(String),
+    /// The queue needs a migration, which this user or [`OpenMode`] doesn't allow.
+    #[error("{0}")]
+    Older(String),
     /// This user can't write to the queue. [`OpenMode::ReadOnly`] may work.
     #[error("{0}")]
     ReadOnly(String),
@@ -86,6 +89,7 @@ impl From<sqlite::OpenError> for OpenError {
             sqlite::OpenError::UnrelatedTable { .. }
             | sqlite::OpenError::ImportableTable { .. }
             | sqlite::OpenError::Newer { .. } => Self::Conflict(text),
+            sqlite::OpenError::Older { .. } => Self::Older(text),
             sqlite::OpenError::ReadOnly { .. } | sqlite::OpenError::WrongOwner { .. } => Self::ReadOnly(text),
             _ => Self::Failed(text),
         }
@@ -98,6 +102,7 @@ impl From<postgres::OpenError> for OpenError {
         let text = error.to_string();
         match error {
             postgres::OpenError::NoTable { .. } => Self::Missing(text),
+            postgres::OpenError::Older { .. } => Self::Older(text),
             postgres::OpenError::Standby => Self::ReadOnly(text),
             postgres::OpenError::Unreachable(_) => Self::Unreachable(text),
             postgres::OpenError::UnrelatedTable { .. } | postgres::OpenError::Newer { .. } => Self::Conflict(text),
@@ -113,13 +118,13 @@ impl From<postgres::OpenError> for OpenError {
 ///
 /// Fails if the file holds tables that [`open`] would refuse. Problems with the file itself aren't reported.
 pub fn check_tables(options: QueueOptions) -> Result<(), OpenError> {
-    use sqlite::OpenError::{DroppedTable, HardLinks, ImportableTable, Newer, TooOld, UnrelatedTable};
+    use sqlite::OpenError::{DroppedTable, HardLinks, ImportableTable, Newer, UnrelatedTable, Unreleased};
     match SqliteStore::open(options, OpenMode::ReadOnly) {
         Err(
             error @ (UnrelatedTable { .. }
             | ImportableTable { .. }
             | DroppedTable { .. }
-            | TooOld { .. }
+            | Unreleased { .. }
             | Newer { .. }
             | HardLinks { .. }),
         ) => Err(error.into()),

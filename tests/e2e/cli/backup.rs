@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
 
 use crate::project::TestProject;
 
@@ -40,8 +41,30 @@ fn no_file_is_replaced_and_nothing_half_done_is_left() {
     assert!(output.code != 0 && output.stderr.contains("already exists"), "{output:?}");
     assert_eq!(fs::read_to_string(project.path("notes.txt")).unwrap(), "mine");
     let output = project.jobq(&["backup", "missing/copy.db"]);
-    assert!(output.code != 0 && output.stderr.contains("cannot write `missing/copy.db.partial`"), "{output:?}");
-    fs::write(project.path("copy.db.partial"), "of a backup that was killed").unwrap();
+    assert!(output.code != 0 && output.stderr.contains("cannot write `missing/copy.db."), "{output:?}");
+    fs::write(project.path("copy.db.17.partial"), "of a backup that was killed").unwrap();
     assert_eq!(project.jobq(&["backup", "copy.db"]).code, 0);
-    assert!(!project.path("copy.db.partial").exists());
+    assert!(!project.path("copy.db.17.partial").exists());
+}
+
+/// bindfs uses FUSE, which refuses `RENAME_NOREPLACE` as NFS does.
+#[test]
+fn a_backup_can_be_written_to_a_fuse_mount() {
+    let project = TestProject::new("");
+    project.plugin("echo", "echo");
+    let id = project.enqueue("echo", "1", &[]);
+    let [disk, mount] = ["disk", "mount"].map(|name| project.path(name));
+    fs::create_dir(&disk).unwrap();
+    fs::create_dir(&mount).unwrap();
+    let mounted = Command::new("bindfs").arg("--no-allow-other").args([&disk, &mount]).output();
+    if !mounted.is_ok_and(|output| output.status.success()) {
+        jobq_harness::skip("bindfs isn't installed, or can't mount");
+    }
+    let output = project.jobq(&["backup", "mount/copy.db"]);
+    assert!(Command::new("fusermount").arg("-uz").arg(&mount).status().unwrap().success());
+    assert_eq!(output.code, 0, "{output:?}");
+
+    let restored = TestProject::new("");
+    fs::copy(disk.join("copy.db"), restored.path("jobq.db")).unwrap();
+    assert_eq!(restored.show(&id)["status"], "pending");
 }

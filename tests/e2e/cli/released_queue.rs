@@ -1,8 +1,9 @@
-//! Queues saved from earlier releases by `tests/support/upgrade/capture` can be upgraded, and their jobs finish.
+//! Queues saved from earlier releases, in `tests/support/upgrade/`, can be upgraded, and their jobs finish.
 
 use std::fs;
+use std::process::Stdio;
 
-use jobq_harness::{Backend, postgres, repository};
+use jobq_harness::{Backend, eventually, postgres, repository};
 
 use crate::project::{Server, TestProject};
 use crate::scripts::compile_engine;
@@ -10,7 +11,7 @@ use crate::scripts::compile_engine;
 /// Restores a saved queue. On PostgreSQL, each `test` gets a schema of its own.
 fn restore(release: &str, test: &str) -> TestProject {
     let fixtures = repository().join("tests/support/upgrade").join(release);
-    let saved_schema = format!("release_{}", release.replace('.', "_"));
+    let saved_schema = format!("release_{}", release.replace(['.', '-'], "_"));
     let schema = format!("{saved_schema}_{test}");
     let server = (Backend::current() == Backend::Postgres).then(|| Server { url: postgres::url().to_owned(), schema });
     let project = TestProject::at(server, &fs::read_to_string(fixtures.join("jobq.toml")).unwrap());
@@ -40,6 +41,69 @@ fn run(project: &TestProject, args: &[&str]) -> String {
     output.stdout.trim_end().to_owned()
 }
 
+#[gate_test]
+fn the_jobs_of_schema_1_finish() {
+    // This format is older than the support for PostgreSQL.
+    let fixtures = repository().join("tests/support/upgrade/schema-1");
+    let project = TestProject::at(None, &fs::read_to_string(fixtures.join("jobq.toml")).unwrap());
+    fs::copy(fixtures.join("sqlite.db"), project.path("jobq.db")).unwrap();
+    project.plugin("answers", "answers").plugin("sleep", "sleep");
+    run(&project, &["migrate"]);
+    let id = |key: &str| {
+        let query = "SELECT id FROM jobs WHERE unique_key = ?1";
+        project.sql().query_row(query, [key], |row| row.get::<_, String>(0)).unwrap()
+    };
+    assert!(run(&project, &["logs", &id("completed")]).contains("a line on stdout"));
+
+    let _daemon = project.daemon();
+    // Both were running. The format stored no rules, so the settings of their types decide.
+    project.await_status(&id("running"), "failed");
+    project.await_status(&id("once"), "dead");
+    run(&project, &["retry", &id("failed"), &id("cancelled")]);
+    for key in ["pending", "failed", "cancelled"] {
+        project.await_status(&id(key), "completed");
+    }
+    assert_eq!(["future", "dead"].map(|key| project.show(&id(key))["status"].clone()), ["pending", "dead"]);
+}
+
+#[gate_test]
+fn the_jobs_and_the_pushed_plugin_of_schema_16_finish() {
+    let project = restore("schema-16", "jobs");
+    let settings = fs::read_to_string(repository().join("tests/support/upgrade/schema-16/jobq.toml")).unwrap();
+    project.configure(&format!("{settings}\n[jobs.\"shop.*\"]\ntimeout = \"5m\"\n"));
+    run(&project, &["migrate"]);
+    let id = |case: &str| run(&project, &["list", "-q", "--tag", &format!("case={case}")]);
+    assert_eq!(project.enqueue("work", "[]", &["--key", "later"]), id("future"));
+    assert!(run(&project, &["logs", &id("completed")]).contains("a line on stdout"));
+
+    let daemon = project.daemon();
+    assert_eq!(project.await_status(&id("deployed"), "completed")["result"], r#""pushed""#);
+    project.await_status(&id("running"), "failed");
+    assert_eq!(["blocked", "orphan"].map(|case| project.show(&id(case))["status"].clone()), ["pending", "cancelled"]);
+    run(&project, &["resume", "held"]);
+    run(&project, &["retry", &id("running"), &id("failed"), &id("held")]);
+    for case in ["running", "failed", "paused", "blocked", "held", "orphan"] {
+        project.await_status(&id(case), "completed");
+    }
+    daemon.stop();
+    assert_only_the_interrupted_step_ran(&project);
+}
+
+#[gate_test]
+fn the_jobs_of_0_1_0_finish() {
+    finish_jobs(&restore("0.1.0", "jobs"));
+}
+
+#[gate_test]
+fn the_jobs_of_0_2_0_finish() {
+    finish_jobs(&restore("0.2.0", "jobs"));
+}
+
+#[gate_test]
+fn a_deployment_of_0_2_0_keeps_its_secret_its_schedule_and_its_waiting_job() {
+    finish_deployed_job(&restore("0.2.0", "deployed"));
+}
+
 #[test]
 fn the_jobs_of_0_3_0_finish() {
     finish_jobs(&restore("0.3.0", "jobs"));
@@ -58,6 +122,44 @@ fn the_jobs_of_0_4_0_finish() {
 #[test]
 fn a_deployment_of_0_4_0_keeps_its_secret_its_schedule_and_its_waiting_job() {
     finish_deployed_job(&restore("0.4.0", "deployed"));
+}
+
+#[test]
+fn a_backup_leaves_an_older_queue_as_it_is() {
+    let project = TestProject::at(None, "");
+    fs::copy(repository().join("tests/support/upgrade/schema-1/sqlite.db"), project.path("jobq.db")).unwrap();
+    run(&project, &["backup", "copy.db"]);
+    for file in ["jobq.db", "copy.db"] {
+        let connection = rusqlite::Connection::open(project.path(file)).unwrap();
+        assert_eq!(connection.query_row("SELECT version FROM jobq_queues", [], |row| row.get(0)), Ok(1), "{file}");
+    }
+}
+
+#[gate_test]
+fn a_migration_that_is_killed_can_be_run_again() {
+    let project = TestProject::at(None, "");
+    fs::copy(repository().join("tests/support/upgrade/schema-1/sqlite.db"), project.path("jobq.db")).unwrap();
+    // The first migration updates the job that is due later. The trigger writes more than SQLite's cache holds, so that
+    // uncommitted pages reach the log, and then never ends.
+    project.execute(
+        "PRAGMA journal_mode = wal;
+         CREATE TABLE filler (bytes);
+         CREATE TRIGGER stall AFTER UPDATE ON jobs BEGIN
+           INSERT INTO filler VALUES (zeroblob(20000000));
+           SELECT count(*) FROM (WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT i FROM n);
+         END",
+    );
+    let jobs = project.count("SELECT count(*) FROM jobs");
+    let mut migration = project.command(&["migrate"]).stderr(Stdio::null()).spawn().unwrap();
+    let log_len = || project.path("jobq.db-wal").metadata().map_or(0, |file| file.len());
+    eventually("uncommitted pages in the log", || (log_len() > 1 << 20).then_some(()));
+    migration.kill().unwrap();
+    migration.wait().unwrap();
+
+    assert_eq!(project.count("SELECT version FROM jobq_queues"), 1);
+    project.execute("DROP TRIGGER stall");
+    run(&project, &["migrate"]);
+    assert_eq!(run(&project, &["list", "-q"]).lines().count() as i64, jobs);
 }
 
 fn finish_deployed_job(project: &TestProject) {
@@ -102,7 +204,11 @@ fn finish_jobs(project: &TestProject) {
     assert_eq!(project.await_operations(&id("signal"))[1], "42");
     daemon.stop();
 
-    let effects = fs::read_to_string(project.path("effects/all")).unwrap();
-    assert!(effects.lines().count() == 1 && effects.contains(":slow"), "only the interrupted step reruns: {effects}");
+    assert_only_the_interrupted_step_ran(project);
     assert_eq!(["future", "dead"].map(|case| job(case)["status"].clone()), ["pending", "dead"]);
+}
+
+fn assert_only_the_interrupted_step_ran(project: &TestProject) {
+    let effects = fs::read_to_string(project.path("effects/all")).unwrap();
+    assert!(effects.lines().count() == 1 && effects.contains(":slow"), "{effects}");
 }

@@ -4,6 +4,7 @@ use jobq_config::Needs;
 use std::path::PathBuf;
 
 use bytesize::ByteSize;
+use jobq_queue::{OpenError, OpenMode};
 
 use crate::args::parse;
 use crate::context::Context;
@@ -31,11 +32,15 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let settings = context.queue_settings(Needs::Queue)?;
-    // The queue is opened only to get a helpful error if it doesn't exist.
-    context.open_to_read(&settings)?;
     let Some(database) = settings.queue.database.file() else {
         anyhow::bail!("the queue is in PostgreSQL\nhint: use pg_dump to back it up with the rest of the database");
     };
+    // The queue is opened only to get a helpful error if it can't be read. An older one is copied as it is.
+    if let Err(error) = context.open(&settings, OpenMode::ReadOnly)
+        && !matches!(error.downcast_ref(), Some(OpenError::Older(_)))
+    {
+        return Err(error);
+    }
 
     let bytes = jobq_queue::backup(database, &args.file)?;
     let copied = serde_json::json!({ "file": args.file, "bytes": bytes });

@@ -13,6 +13,7 @@ use tokio::task::spawn_blocking;
 use super::backend::{BatchOrder, Engine};
 use crate::ops::dispatch::types;
 use crate::ops::fleet::{daemons, incidents};
+use crate::ops::lifecycle::adoption;
 use crate::ops::lifecycle::expire;
 use crate::ops::lifecycle::requests;
 use crate::ops::lifecycle::rescue::{self, Evidence};
@@ -21,7 +22,7 @@ use crate::ops::retention::{lifetimes, old};
 use crate::ops::set_aside;
 use crate::sql::Tx;
 use crate::{
-    Expired, HookAdvance, JobType, Lifetime, Maintenance, PendingHookEvents, Pruned, Rescued, RetentionByType,
+    Expired, HookAdvance, JobType, Lifetime, Maintenance, PendingHookEvents, Pruned, Rescued, RetentionByType, RulesOf,
     RunningAttempt, Selected, StoreError, Timestamp, TypeLimits, TypeOverview, TypePattern, WriteContext,
 };
 
@@ -49,6 +50,13 @@ impl<E: Engine> Maintenance for E {
 
     async fn running_attempts(&self) -> Result<Vec<RunningAttempt>, StoreError> {
         self.read(running::all).await
+    }
+
+    async fn adopt_attempts(&self, lease: Duration, rules_of: RulesOf) -> Result<(), StoreError> {
+        if self.read(adoption::without_rules).await?.is_empty() {
+            return Ok(());
+        }
+        self.write(BatchOrder::First, async move |tx| adoption::adopt(tx, lease, &rules_of).await).await
     }
 
     async fn expire(

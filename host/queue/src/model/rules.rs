@@ -4,6 +4,7 @@
 //! job's type. It therefore follows these rules and never its own settings.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::{JobType, Lease, RetryPolicy, Timestamp, TypeSet};
@@ -19,6 +20,9 @@ pub struct TypeRules {
 
 /// The rules of several job types. A type without an entry has the default rules.
 pub type RulesByType = BTreeMap<JobType, TypeRules>;
+
+/// Looks up the rules of any job type.
+pub type RulesOf = Arc<dyn Fn(&str) -> TypeRules + Send + Sync>;
 
 /// The further settings that apply to an external worker's attempt, because the worker may report to any daemon.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -25,12 +25,12 @@ pub enum OpenError {
         /// The queue's table.
         table: TableName,
     },
-    /// The table is older than jobq 0.3.0, so this version can't upgrade it. Nothing was changed.
+    /// No release of jobq has written this schema version, so there is no migration from it. Nothing was changed.
     #[error(
-        "queue `{table}` has schema version {version}, which is older than jobq 0.3.0 and can't be upgraded directly\n\
-         hint: upgrade it with `jobq migrate` of jobq 0.3.0 first, as the changelog of that version describes"
+        "queue `{table}` has schema version {version}, which no release of jobq has written\n\
+         hint: use the development build that created it, or create a new queue"
     )]
-    TooOld {
+    Unreleased {
         /// The queue's table.
         table: TableName,
         /// Its schema version.

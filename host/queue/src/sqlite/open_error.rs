@@ -63,19 +63,22 @@ pub enum OpenError {
         /// The queue's table.
         table: TableName,
     },
-    /// The table is older than jobq 0.3.0, so this version can't upgrade it. Nothing was changed.
+    /// No release of jobq has written this schema version, so there is no migration from it. Nothing was changed.
     #[error(
-        "queue `{table}` has schema version {version}, which is older than jobq 0.3.0 and can't be upgraded directly\n\
-         hint: upgrade it with `jobq migrate` of jobq 0.3.0 first, as the changelog of that version describes"
+        "queue `{table}` has schema version {version}, which no release of jobq has written\n\
+         hint: use the development build that created it, or create a new queue"
     )]
-    TooOld {
+    Unreleased {
         /// The queue's table.
         table: TableName,
         /// Its schema version.
         version: i64,
     },
     /// The table needs an upgrade, and an older daemon is using it. Nothing was changed.
-    #[error("the queue cannot be upgraded while an older daemon is running: {worker}\nhint: stop it first")]
+    #[error(
+        "the queue cannot be upgraded while an older daemon is running: {worker}\n\
+         hint: stop it first; a daemon that was killed may count as running for 90 seconds"
+    )]
     OlderDaemon {
         /// The daemon's name.
         worker: String,

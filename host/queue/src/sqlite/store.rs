@@ -67,7 +67,7 @@ impl SqliteStore {
         })
     }
 
-    /// Scans the next part of the attempts, logs, steps and signals for rows whose job is gone, and deletes those rows.
+    /// Scans the next part of the tables that belong to jobs for rows whose job is gone, and deletes those rows.
     async fn delete_orphans(&self) -> Result<(), StoreError> {
         let cursor = self.cleaner.orphans();
         let (orphans, cursor) = self.readers.read(move |db| orphans::find(db, cursor)).await?;
@@ -106,6 +106,12 @@ impl SqliteStore {
         self.writer
             .precheck_then_write(BatchOrder::Last, (), |db, ()| upkeep::precheck(db), |db, ()| upkeep::run(db))
             .await
+    }
+
+    /// Fills a new tag index, or empties a removed one, by one batch. Returns whether there may be more to do.
+    async fn keep_tag_indexes(&self) -> Result<bool, StoreError> {
+        let precheck = |db: &Session<'_>, (): &()| tag_indexes::precheck_advance(db);
+        self.writer.precheck_then_write(BatchOrder::Last, (), precheck, |db, ()| tag_indexes::advance(db)).await
     }
 
     /// Finishes pending calls, checkpoints and closes the file. Later calls fail.
@@ -264,6 +270,9 @@ impl Engine for SqliteStore {
         }
         if !pruned.more {
             pruned.more = self.keep_counts().await?;
+        }
+        if !pruned.more {
+            pruned.more = self.keep_tag_indexes().await?;
         }
         if !pruned.more && self.cleaner.take_deleted() {
             self.writer.erase_deleted().await;

@@ -6,8 +6,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use crate::{
-    Expired, HookAdvance, JobType, Lifetime, PendingHookEvents, Pruned, Rescued, RetentionByType, RunningAttempt,
-    Selected, StoreError, Timestamp, TypeLimits, TypeOverview, TypePattern, WriteContext,
+    Expired, HookAdvance, JobType, Lifetime, PendingHookEvents, Pruned, Rescued, RetentionByType, RulesOf,
+    RunningAttempt, Selected, StoreError, Timestamp, TypeLimits, TypeOverview, TypePattern, WriteContext,
 };
 
 /// Keeps the queue healthy. Any number of daemons may call these methods concurrently.
@@ -55,7 +55,15 @@ pub trait Maintenance: Send + Sync + 'static {
     /// Deletes the lifetime of a type or a pattern, if it has one, so that the lifetime of a wider pattern applies.
     async fn forget_lifetime(&self, types: TypePattern) -> Result<(), StoreError>;
 
-    /// Indexes these tags and drops the indexes of all others. May take seconds with millions of jobs.
+    /// Gives rules to the running attempts that have none, because a release before 0.2.0 claimed them. Call this before
+    /// the first [`rescue`](Self::rescue), which would apply the default rules.
+    async fn adopt_attempts(&self, lease: Duration, rules_of: RulesOf) -> Result<(), StoreError> {
+        _ = (lease, rules_of);
+        Ok(())
+    }
+
+    /// Indexes these tags and drops the indexes of all others. In a large queue, [`prune`](Self::prune) finishes
+    /// that work, a batch at a time.
     async fn index_tags(&self, tags: Vec<String>) -> Result<(), StoreError> {
         _ = tags;
         Ok(())

@@ -9,6 +9,7 @@ mod idle_groups;
 mod migration;
 mod model;
 mod postgres;
+mod schemas;
 mod set_aside;
 mod sql_keys;
 mod sql_signals;
@@ -24,6 +25,7 @@ fn main() -> std::process::ExitCode {
         &[
             ("store", &[Sqlite, Postgres, Memory]),
             ("migration", &[Sqlite, Postgres]),
+            ("schemas", &[Sqlite, Postgres]),
             ("set_aside", &[Sqlite, Postgres]),
             ("sql_keys", &[Sqlite, Postgres]),
             ("sql_signals", &[Sqlite, Postgres]),

@@ -41,8 +41,19 @@ async fn postgres_accepts_every_statement_under_other_names() {
 }
 
 /// Tables with few rows: daemons, plugins, types with a state, running jobs and so on.
-const SMALL: [&str; 10] =
-    ["daemons", "plugins", "versions", "schedules", "types", "lifetimes", "lease", "counted", "hooks", "set_aside"];
+const SMALL: [&str; 11] = [
+    "indexed_tags",
+    "daemons",
+    "plugins",
+    "versions",
+    "schedules",
+    "types",
+    "lifetimes",
+    "lease",
+    "counted",
+    "hooks",
+    "set_aside",
+];
 
 /// Lists, counts and bulk selections may read a whole index, but a worker's statements must not (I8).
 #[test]

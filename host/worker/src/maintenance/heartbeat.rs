@@ -22,6 +22,8 @@ const GRACE_AFTER_CANCEL: Duration = Duration::from_secs(5);
 /// Rescues the jobs of dead daemons once, and then runs heartbeats until the task is cancelled.
 pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<WorkerOptions>>) {
     let mut machine = Heartbeat::new(options.borrow().lease, pool.store.now().into(), Instant::now());
+    let at_start = options.borrow().clone();
+    reaper::adopt(&pool, at_start).await;
     // `reap` logs any error itself, and the loop below tries again.
     _ = reaper::reap(&pool, None).await;
     pool.lifecycle.set_recovered();

@@ -2,10 +2,12 @@
 //! deadline.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{JobType, StoreError, Timestamp};
+use jobq_queue::{JobType, RulesOf, StoreError, Timestamp};
 
+use crate::WorkerOptions;
 use crate::state::PoolState;
 
 /// The maximum number of jobs changed in one transaction.
@@ -32,6 +34,15 @@ pub(crate) async fn expire(
         if expired.len() < BATCH {
             return Ok(());
         }
+    }
+}
+
+/// Gives this daemon's settings to the attempts that were running in a queue from before 0.2.0, which stored no rules.
+pub(crate) async fn adopt(pool: &PoolState, options: Arc<WorkerOptions>) {
+    let lease = options.lease;
+    let rules_of: RulesOf = Arc::new(move |job_type| options.job_types.resolve(job_type).options.rules());
+    if let Err(error) = pool.store.adopt_attempts(lease, rules_of).await {
+        pool.health.store_failed("check for attempts from before an upgrade", &error);
     }
 }
 

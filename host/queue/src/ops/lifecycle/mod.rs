@@ -1,6 +1,7 @@
 //! The SQL that moves a job between states and records its history.
 
 pub(crate) mod acted_on;
+pub(crate) mod adoption;
 pub(crate) mod aliases;
 mod assignment;
 pub(crate) mod attempts;

@@ -68,7 +68,7 @@ pub(crate) fn read(row: &dyn Row) -> Result<AttemptRules> {
     Ok(decode(&text.unwrap_or_default()))
 }
 
-fn encode(lease: Duration, rules: &TypeRules) -> String {
+pub(super) fn encode(lease: Duration, rules: &TypeRules) -> String {
     let default = AttemptRules::default();
     let retry = &rules.retry;
     let mut by_outcome = BTreeMap::new();

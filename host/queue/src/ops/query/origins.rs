@@ -14,7 +14,9 @@ const FOLLOW_UPS: Sql = sql!(
 const OF_SCHEDULE: Sql = sql!(
     r#"
     SELECT id, type, status FROM "jobs" {sqlite: INDEXED BY "jobs__scheduled_by"}
-    WHERE {sqlite: json_extract(tags, '$."jobq.schedule"')} {postgres: tags ->> 'jobq.schedule'} = $1 AND type = $2
+    WHERE {sqlite: instr(tags, '"jobq.schedule":"') > 0 AND
+        substr(tags, instr(tags, '"jobq.schedule":"') + 17, instr(substr(tags, instr(tags, '"jobq.schedule":"') + 17), '"') - 1)}
+        {postgres: tags ->> 'jobq.schedule'} = $1 AND type = $2
     ORDER BY seq DESC LIMIT $3"#
 );
 

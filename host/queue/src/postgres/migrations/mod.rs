@@ -1,4 +1,4 @@
-//! Creates or migrates a queue's tables. Any number of daemons may try at once.
+//! PostgreSQL's schema and migrations, and the transaction in which [`migration::run`] applies them.
 
 use tokio::task::LocalSet;
 
@@ -6,55 +6,27 @@ use super::db::connection::{Connection, Names};
 use super::open_error::OpenError;
 use super::options::PostgresOptions;
 use crate::OpenMode;
+use crate::migration::{self, Database, Found, Migration, Refusal, Versions};
 
 /// Creates a queue with the schema version `LATEST`.
 const SCHEMA: &str = include_str!("schema.sql");
 
-/// Upgrades a queue from the schema version `PREVIOUS` to `LATEST`.
-const MIGRATION: &str = include_str!("from_0_3_0.sql");
+const LATEST: i64 = 21;
 
-/// Runs the statements `{migrate}` without holding up the application.
-///
-/// While a statement waits for a lock, the application's writes to that table queue behind it. So it waits only
-/// briefly, and the migration is undone and tried again after a pause. It gives up after the session's `lock_timeout`,
-/// or after 30 seconds if that isn't set, and names the transactions that have used the queue's tables all that time.
-const WHEN_UNLOCKED: &str = r#"
-DO $migration$
-DECLARE
-  began timestamptz := clock_timestamp();
-  patience interval := coalesce(nullif(current_setting('lock_timeout'), '0'), '30s')::interval;
-  blockers text;
-BEGIN
-SET LOCAL lock_timeout = '100ms';
-LOOP
-BEGIN
-{migrate}
-RETURN;
-EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
-  EXIT WHEN clock_timestamp() > began + patience;
-  PERFORM pg_sleep(0.9);
-END;
-END LOOP;
-SELECT string_agg(format('process %s (user %L, application %L)', pid, usename, application_name), ', ' ORDER BY pid)
-INTO blockers FROM pg_stat_activity
-WHERE pid <> pg_backend_pid() AND datname = current_database() AND coalesce(xact_start, began) <= began AND pid IN (
-  SELECT pid FROM pg_locks JOIN pg_class ON pg_class.oid = relation
-  WHERE granted AND relnamespace = '"{schema}"'::regnamespace AND (relname = '{jobs}' OR starts_with(relname, '{jobs}__')));
-RAISE object_in_use USING
-  MESSAGE = 'the queue cannot be upgraded while its tables are locked by ' || coalesce(blockers, 'other transactions'),
-  HINT = 'nothing was changed; try again when they have ended, or end one with `SELECT pg_terminate_backend(PROCESS)`';
-END $migration$;
-"#;
+/// They alter tables in place, because rebuilding one would drop the application's triggers and indexes.
+const MIGRATIONS: &[Migration] = &[
+    Migration { from: 3, sql: include_str!("03_to_11.sql") },
+    Migration { from: 11, sql: include_str!("11_to_18.sql") },
+    Migration { from: 18, sql: include_str!("18_to_19.sql") },
+    Migration { from: 19, sql: include_str!("19_to_20.sql") },
+    Migration { from: 20, sql: include_str!("20_to_21.sql") },
+];
 
-/// The schema version of jobq 0.3.0. Older queues are refused.
-const PREVIOUS: i64 = 19;
+/// The statement that runs the `{migrations}`.
+const UPGRADE: &str = include_str!("upgrade.sql");
 
-const LATEST: i64 = PREVIOUS + 1;
-
-/// The lowest schema version that a release of jobq must know in order to use the fully migrated tables. As long as
-/// this number stays the same, old daemons can keep running during an upgrade. A migration that breaks the previous
-/// release must raise this number, and must refuse to run while older daemons do.
-const COMPATIBLE_WITH: i64 = 20;
+/// The lowest schema version that a release of jobq must know in order to use the fully migrated tables.
+const COMPATIBLE_WITH: i64 = LATEST;
 
 /// Creates the PostgreSQL schema and its table `jobq_queues`, which lists the queues in it with their versions.
 ///
@@ -78,19 +50,15 @@ SELECT bool_or(relname = 'jobq_queues'), bool_or(relname = '{jobs}') FROM pg_cla
 WHERE relname IN ('jobq_queues', '{jobs}') AND relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = '{schema}')"#;
 
 /// Reads the queue's schema version, and the lowest version that a jobq must know in order to use the queue.
-///
-/// A `jobq_queues` table of a very old queue may lack the column `compatible_with`. Reading it through `to_jsonb`
-/// tolerates that, so that such a queue is reported as too old instead of causing an SQL error.
-const VERSIONS: &str = r#"
-SELECT version, coalesce((to_jsonb(queue) ->> 'compatible_with')::bigint, version) FROM "{schema}".jobq_queues AS queue
-WHERE table_name = '{jobs}'"#;
+const STORED_VERSIONS: &str = r#"
+SELECT version, coalesce(compatible_with, version) FROM "{schema}".jobq_queues WHERE table_name = '{jobs}'"#;
 
 /// Records the queue's schema version (`$1`), and the lowest version that a jobq must know in order to use it (`$2`).
 const REGISTER: &str = r#"
 INSERT INTO "{schema}".jobq_queues (table_name, version, compatible_with) VALUES ('{jobs}', $1, $2)
 ON CONFLICT (table_name) DO UPDATE SET version = excluded.version, compatible_with = excluded.compatible_with"#;
 
-/// The body of the script from [`schema`]. Like [`missing`], it chooses between creating and migrating.
+/// The body of the script from [`schema`]. Like [`migration::run`], it chooses between creating and migrating.
 const CREATE_OR_MIGRATE: &str = r#"
 DO $script$
 DECLARE
@@ -98,13 +66,12 @@ DECLARE
 BEGIN
 IF stored_version IS NULL THEN
 {create}
-ELSIF stored_version < {previous} THEN
-  RAISE EXCEPTION 'queue `{jobs}` is older than jobq 0.3.0 and cannot be upgraded directly'
-    USING HINT = 'first run the SQL that `jobq schema` of jobq 0.3.0 prints';
-ELSIF stored_version = {previous} THEN
-{migrate}
-ELSE
+ELSIF stored_version >= {latest} THEN
   RETURN;
+ELSIF stored_version IN ({released}) THEN
+{upgrade}
+ELSE
+  RAISE EXCEPTION 'queue `{jobs}` has schema version %, which no release of jobq has written', stored_version;
 END IF;
 {register};
 END $script$;
@@ -127,21 +94,16 @@ const IS_OWNER: &str = r#"SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WH
 /// is a hash of the schema's name: all queues in a schema share the table `jobq_queues`, so they share the lock too.
 const LOCK: &str = "SELECT pg_advisory_xact_lock(1785684593, hashtext('{schema}'))";
 
-/// What a queue needs before this version of jobq can use it.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Missing {
-    Tables,
-    Migration,
-}
-
 /// Returns the SQL that creates a queue, or brings an older one up to date.
 pub fn schema(options: &PostgresOptions) -> String {
     let register = REGISTER.replace("$1", &LATEST.to_string()).replace("$2", &COMPATIBLE_WITH.to_string());
+    let released: Vec<String> = MIGRATIONS.iter().map(|migration| migration.from.to_string()).collect();
     let body = CREATE_OR_MIGRATE
-        .replace("{previous}", &PREVIOUS.to_string())
+        .replace("{latest}", &LATEST.to_string())
+        .replace("{released}", &released.join(", "))
         .replace("{register}", &register)
         .replace("{create}", SCHEMA)
-        .replace("{migrate}", &migration());
+        .replace("{upgrade}", &upgrade(MIGRATIONS));
 
     let names = Names { schema: options.schema.clone(), table: options.table.clone() };
     names.put_into(&format!("{BEGIN_SCRIPT}{PREPARE}{body}COMMIT;\n"))
@@ -174,68 +136,71 @@ pub(super) async fn migrate(db: &Connection, mode: OpenMode) -> Result<(), OpenE
         return Err(OpenError::Encoding(encoding));
     }
     db.begin("BEGIN ISOLATION LEVEL READ COMMITTED").await?;
-    let migrated = run_missing(db, mode).await;
+    let migrated = migration::run(db, mode).await;
     db.batch(if migrated.is_ok() { "COMMIT" } else { "ROLLBACK" }).await?;
     migrated
 }
 
-async fn run_missing(db: &Connection, mode: OpenMode) -> Result<(), OpenError> {
-    if missing(db, mode).await?.is_none() {
-        return Ok(());
+impl Database for Connection {
+    type Error = OpenError;
+
+    const VERSIONS: Versions = Versions { latest: LATEST, migrations: MIGRATIONS };
+
+    async fn find(&self) -> Result<Found, OpenError> {
+        let objects = self.query(OBJECTS, &[]).await?;
+        let exists =
+            |column: usize| objects.first().is_some_and(|row| row.get::<_, Option<bool>>(column) == Some(true));
+        let has_registry = exists(0);
+        let has_table = exists(1);
+
+        let registered = if has_registry { self.query(STORED_VERSIONS, &[]).await? } else { Vec::new() };
+        Ok(match registered.first() {
+            Some(row) if has_table => Found::Queue { version: row.get(0), compatible_with: row.get(1) },
+            Some(_) => Found::Dropped,
+            None if has_table => Found::Unrelated,
+            None => Found::Nothing,
+        })
     }
-    if mode == OpenMode::ReadOnly {
-        return Err(OpenError::Older { table: db.names().table.clone() });
+
+    async fn lock(&self) -> Result<(), OpenError> {
+        Ok(self.batch(LOCK).await?)
     }
-    db.batch(LOCK).await?;
-    // Another process may have migrated the queue while this one waited for the lock. That process may be a newer jobq,
-    // so don't overwrite the version that it has registered.
-    let Some(missing) = missing(db, mode).await? else { return Ok(()) };
-    match apply(db, missing).await {
-        Err(OpenError::NotAllowed(_)) if missing == Missing::Migration => {
-            Err(OpenError::Older { table: db.names().table.clone() })
+
+    async fn create(&self) -> Result<(), OpenError> {
+        self.batch(PREPARE).await?;
+        apply(self, SCHEMA).await
+    }
+
+    async fn upgrade(&self, migrations: &[Migration]) -> Result<(), OpenError> {
+        match apply(self, &upgrade(migrations)).await {
+            Err(OpenError::NotAllowed(_)) => Err(self.explain(Refusal::Older).await),
+            applied => applied,
         }
-        applied => applied,
+    }
+
+    async fn explain(&self, refusal: Refusal) -> OpenError {
+        let table = self.names().table.clone();
+        match refusal {
+            Refusal::NoQueue => OpenError::NoTable { table },
+            Refusal::Unrelated => OpenError::UnrelatedTable { table },
+            Refusal::Dropped => OpenError::DroppedTable { table },
+            Refusal::Older => OpenError::Older { table },
+            Refusal::Unreleased { version } => OpenError::Unreleased { table, version },
+            Refusal::Newer { version, compatible_with } => {
+                OpenError::Newer { table, version, compatible_with, known: LATEST }
+            }
+        }
     }
 }
 
-async fn apply(db: &Connection, missing: Missing) -> Result<(), OpenError> {
-    let script = match missing {
-        Missing::Tables => SCHEMA.to_owned(),
-        Missing::Migration => migration(),
-    };
-    db.batch(PREPARE).await?;
-    db.batch_without_timeout(&script).await?;
+async fn apply(db: &Connection, script: &str) -> Result<(), OpenError> {
+    db.batch_without_timeout(script).await?;
     db.query(REGISTER, &[&LATEST, &COMPATIBLE_WITH]).await?;
     Ok(())
 }
 
-fn migration() -> String {
-    WHEN_UNLOCKED.replace("{migrate}", MIGRATION)
-}
-
-/// Returns what the queue still needs, or `None` if it is ready for use.
-async fn missing(db: &Connection, mode: OpenMode) -> Result<Option<Missing>, OpenError> {
-    let table = db.names().table.clone();
-    let objects = db.query(OBJECTS, &[]).await?;
-    let exists = |column: usize| objects.first().is_some_and(|row| row.get::<_, Option<bool>>(column) == Some(true));
-    let has_registry = exists(0);
-    let has_table = exists(1);
-
-    let registered = if has_registry { db.query(VERSIONS, &[]).await? } else { Vec::new() };
-    let row = match registered.first() {
-        Some(row) if has_table => row,
-        Some(_) => return Err(OpenError::DroppedTable { table }),
-        None if has_table => return Err(OpenError::UnrelatedTable { table }),
-        None if mode == OpenMode::Create => return Ok(Some(Missing::Tables)),
-        None => return Err(OpenError::NoTable { table }),
-    };
-
-    let version: i64 = row.get(0);
-    let compatible_with: i64 = row.get(1);
-    match version {
-        ..PREVIOUS => Err(OpenError::TooOld { table, version }),
-        PREVIOUS => Ok(Some(Missing::Migration)),
-        _ if compatible_with <= LATEST => Ok(None),
-        _ => Err(OpenError::Newer { table, version, compatible_with, known: LATEST }),
-    }
+/// Returns the statement that applies those of `migrations` that the queue needs.
+fn upgrade(migrations: &[Migration]) -> String {
+    let if_needed = |Migration { from, sql }: &Migration| format!("IF stored_version <= {from} THEN\n{sql}END IF;\n");
+    UPGRADE.replace("{migrations}", &migrations.iter().map(if_needed).collect::<String>())
 }

@@ -1,4 +1,4 @@
--- The tables of a new queue. from_0_3_0.sql must give an upgraded queue the same ones, with columns in the same order.
+-- The tables of a new queue. The migrations must give an upgraded queue the same ones.
 --
 -- The SQL is written for a queue named `jobs`. jobq replaces that prefix in every quoted name with the queue's schema
 -- and name. Index and trigger names can't have a schema, so they use a placeholder in braces, which stands for the name
@@ -60,7 +60,7 @@ CREATE TABLE "jobs" (
     CONSTRAINT "group_key must have 1 to 255 bytes, or be NULL" CHECK (octet_length(group_key) BETWEEN 1 AND 255),
   tags jsonb
     CONSTRAINT "tags must be a JSON object of strings, or be NULL"
-    CHECK (jsonb_typeof(tags) = 'object' AND NOT tags @? '$.* ? (@.type() != "string")'),
+    CHECK (jsonb_typeof(tags) = 'object' AND NOT tags @? 'strict $.* ? (@.type() != "string")'),
   start_by timestamptz(3)
     CONSTRAINT "start_by must be between 2001 and 5138, or be NULL"
     CHECK (start_by BETWEEN '2001-09-09 01:46:40+00' AND '5138-11-16 09:46:39.999+00'),
@@ -435,7 +435,9 @@ CREATE TABLE "jobs__schedules" (
   overlap   text NOT NULL DEFAULT 'allow' CONSTRAINT "overlap must be allow or skip" CHECK (overlap IN ('allow', 'skip')),
   jitter_ms bigint NOT NULL DEFAULT 0
             CONSTRAINT "jitter_ms must be 0 to 86400000 (a day)" CHECK (jitter_ms BETWEEN 0 AND 86400000),
-  next_at   timestamptz(3),                           -- NULL: a daemon computes it from now
+  next_at   timestamptz(3)                            -- NULL: a daemon computes it from now
+            CONSTRAINT "next_at must be between 2001 and 5138, or be NULL"
+            CHECK (next_at BETWEEN '2001-09-09 01:46:40+00' AND '5138-11-16 09:46:39.999+00'),
   last_at   timestamptz(3),                           -- the latest slot that has passed
   paused_at timestamptz(3),
   error     text,                                     -- why it enqueues nothing

@@ -94,11 +94,16 @@ impl Tx for Session<'_> {
     }
 }
 
-/// Runs one of the async operations that both databases share, and returns its result. A single poll is enough, because
-/// SQLite's statements block the thread instead of returning `Pending`.
+/// Runs one of the async operations that both databases share, and returns its result.
 pub(crate) fn block_on<T>(operation: impl Future<Output = Result<T>>) -> rusqlite::Result<T> {
-    match pin!(operation).poll(&mut Context::from_waker(Waker::noop())) {
-        Poll::Ready(result) => Ok(result?),
+    Ok(poll_once(operation)?)
+}
+
+/// Completes a future that awaits only SQLite. A single poll is enough, because its statements block the thread instead
+/// of returning `Pending`.
+pub(crate) fn poll_once<T>(future: impl Future<Output = T>) -> T {
+    match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
+        Poll::Ready(output) => output,
         Poll::Pending => unreachable!("an operation awaits only its transaction"),
     }
 }

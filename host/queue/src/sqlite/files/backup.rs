@@ -2,13 +2,20 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::path::{self, Path, PathBuf};
 
-use rustix::fs::{CWD, RenameFlags, renameat_with};
+use rusqlite::backup::{Backup, StepResult};
+use rusqlite::{Connection, OpenFlags};
 use thiserror::Error;
 
 use crate::sqlite::db::open;
+
+/// Where a database's header has the two bytes that select its journal mode.
+const JOURNAL_MODE_OFFSET: u64 = 18;
+
+/// Takes the copy out of WAL mode, in which even reading it would need shared memory and a writable directory.
+const ROLLBACK_MODE: [u8; 2] = [1, 1];
 
 /// An error from [`backup`].
 #[derive(Debug, Error)]
@@ -24,6 +31,19 @@ pub enum BackupError {
         /// The underlying error.
         source: io::Error,
     },
+    /// The copy is complete, but doesn't have its name.
+    #[error("cannot rename the backup to `{}`: {source}\nhint: it is complete, and is in `{}`", to.display(), copy.display())]
+    NotRenamed {
+        /// Where the copy is.
+        copy: PathBuf,
+        /// The name that it should have.
+        to: PathBuf,
+        /// The underlying error.
+        source: io::Error,
+    },
+    /// Another process keeps readers out of the database.
+    #[error("cannot copy the database: it is locked by another process")]
+    Locked,
     /// The database can't be read, or the disk is full.
     #[error("cannot copy the database: {0}")]
     Failed(#[from] rusqlite::Error),
@@ -32,44 +52,77 @@ pub enum BackupError {
 /// Copies the whole database, including the application's tables, to the file `to`, and returns its size in bytes. Only
 /// the current user can read the copy.
 ///
+/// It copies pages, so it needs none of the application's functions or collations. The file system of `to` needs no
+/// locks or links.
+///
 /// This function blocks. Other connections aren't blocked, but the write-ahead log grows while it runs.
 ///
 /// # Errors
 ///
 /// Fails if `to` exists or can't be written, or if the database can't be read.
 pub fn backup(database: &Path, to: &Path) -> Result<u64, BackupError> {
-    if to.exists() {
+    if to.symlink_metadata().is_ok() {
         return Err(BackupError::Exists(to.to_owned()));
     }
-    let connection = open::read_only(database)?;
-    let mut partial = to.as_os_str().to_owned();
-    partial.push(".partial");
-    let partial = PathBuf::from(partial);
-    let copied = copy(&connection, &partial).and_then(|len| publish(&partial, to).map(|()| len));
-    if copied.is_err() {
-        _ = fs::remove_file(&partial);
+    let source = open::read_only(database)?;
+    let directory = to.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    remove_partial_copies(directory, to);
+    // The number keeps a backup from publishing the unfinished file of another one to the same path.
+    let partial = to.with_added_extension(format!("{}.partial", fastrand::u32(..)));
+    let len = copy(&source, &partial).inspect_err(|_| _ = fs::remove_file(&partial))?;
+    if let Err(source) = rename_if_free(&partial, to) {
+        return Err(BackupError::NotRenamed { copy: partial, to: to.to_owned(), source });
     }
-    copied
+    sync_directory(directory).map_err(|source| BackupError::Unwritable { path: directory.to_owned(), source })?;
+    Ok(len)
 }
 
-fn copy(connection: &rusqlite::Connection, partial: &Path) -> Result<u64, BackupError> {
+/// Removes what interrupted backups to the same path have left behind.
+fn remove_partial_copies(directory: &Path, to: &Path) {
+    let prefix = format!("{}.", to.file_name().unwrap_or_default().display());
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        let name = entry.file_name();
+        let number = name.to_str().and_then(|name| name.strip_prefix(&prefix)?.strip_suffix(".partial"));
+        if number.is_some_and(|number| number.parse::<u32>().is_ok()) {
+            _ = fs::remove_file(entry.path());
+        }
+    }
+}
+
+fn copy(source: &Connection, partial: &Path) -> Result<u64, BackupError> {
     let unwritable = |source| BackupError::Unwritable { path: partial.to_owned(), source };
-    // An interrupted backup may have left this file behind.
-    _ = fs::remove_file(partial);
     // SQLite accepts an empty file as the destination, so creating it first sets the backup's permissions.
     OpenOptions::new().write(true).create_new(true).mode(0o600).open(partial).map_err(unwritable)?;
-    connection.execute("VACUUM INTO ?1", [partial.to_string_lossy()])?;
-    let file = File::open(partial).map_err(unwritable)?;
+    copy_pages(source, &path::absolute(partial).map_err(unwritable)?)?;
+    let file = OpenOptions::new().write(true).open(partial).map_err(unwritable)?;
+    file.write_all_at(&ROLLBACK_MODE, JOURNAL_MODE_OFFSET).map_err(unwritable)?;
     file.sync_all().and_then(|()| file.metadata()).map(|found| found.len()).map_err(unwritable)
 }
 
-/// Renames the finished backup from `partial` to `to`, and syncs the directory. Fails if `to` already exists.
-fn publish(partial: &Path, to: &Path) -> Result<(), BackupError> {
-    renameat_with(CWD, partial, CWD, to, RenameFlags::NOREPLACE).map_err(|error| match error {
-        rustix::io::Errno::EXIST => BackupError::Exists(to.to_owned()),
-        error => BackupError::Unwritable { path: to.to_owned(), source: error.into() },
-    })?;
-    let directory = to.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let synced = File::open(directory).and_then(|directory| directory.sync_all());
-    synced.map_err(|source| BackupError::Unwritable { path: directory.to_owned(), source })
+fn copy_pages(source: &Connection, partial: &Path) -> Result<(), BackupError> {
+    // Nobody else knows the file, so it needs neither locks nor a journal.
+    let mut copy = Connection::open_with_flags_and_vfs(partial, OpenFlags::SQLITE_OPEN_READ_WRITE, "unix-none")?;
+    copy.execute_batch("PRAGMA journal_mode = off; PRAGMA synchronous = off")?;
+    // A single step copies one snapshot. With several, each write to the database would restart the backup.
+    match Backup::new(source, &mut copy)?.step(-1)? {
+        StepResult::Done => Ok(()),
+        _ => Err(BackupError::Locked),
+    }
+}
+
+/// Checks and renames in two steps, because NFS and FUSE refuse the flag that does both at once.
+fn rename_if_free(from: &Path, to: &Path) -> io::Result<()> {
+    if to.symlink_metadata().is_ok() {
+        return Err(io::ErrorKind::AlreadyExists.into());
+    }
+    fs::rename(from, to)
+}
+
+/// Does nothing where directories can't be synced, or where this user may add files but not list them.
+fn sync_directory(directory: &Path) -> io::Result<()> {
+    use io::ErrorKind::{InvalidInput, PermissionDenied, Unsupported};
+    match File::open(directory).and_then(|directory| directory.sync_all()) {
+        Err(error) if matches!(error.kind(), InvalidInput | Unsupported | PermissionDenied) => Ok(()),
+        synced => synced,
+    }
 }

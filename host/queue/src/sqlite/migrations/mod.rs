@@ -1,27 +1,49 @@
-//! Creates a queue's tables, or upgrades them to the newest schema version. Several processes may try at once.
+//! SQLite's schema and migrations, and the transaction in which [`migration::run`] applies them.
 
 mod plain_table;
 
-use rusqlite::{Connection, OptionalExtension, Result, Transaction, TransactionBehavior};
+use rusqlite::{Connection, OptionalExtension, Result};
 
 use self::plain_table::is_importable;
 use super::db::lock_wait::LockWait;
+use super::db::tx::poll_once;
 use super::open_error::OpenError;
 use super::options::QueueOptions;
 use crate::liveness::workers::Workers;
+use crate::migration::{self, Database, Found, Migration, Refusal, Versions};
 use crate::model::value::table_name::TableName;
 use crate::{Daemon, OpenMode, Timestamp};
 
 /// Creates a queue with the schema version `LATEST`.
 const SCHEMA: &str = include_str!("schema.sql");
 
-/// Upgrades a queue from the schema version `PREVIOUS` to `LATEST`.
-const MIGRATION: &str = include_str!("from_0_3_0.sql");
+const LATEST: i64 = 33;
 
-/// The schema version of jobq 0.3.0. Older queues are refused.
-const PREVIOUS: i64 = 31;
+/// They alter tables in place, because rebuilding one would drop the application's triggers and indexes.
+const MIGRATIONS: &[Migration] = &[
+    Migration { from: 1, sql: include_str!("01_to_16.sql") },
+    Migration { from: 16, sql: include_str!("16_to_23.sql") },
+    Migration { from: 23, sql: include_str!("23_to_30.sql") },
+    Migration { from: 30, sql: include_str!("30_to_31.sql") },
+    Migration { from: 31, sql: include_str!("31_to_32.sql") },
+    Migration { from: 32, sql: include_str!("32_to_33.sql") },
+];
 
-const LATEST: i64 = PREVIOUS + 1;
+/// Precedes each migration.
+///
+/// - Renaming or dropping a column makes SQLite check every view and trigger in the file. The application's may use an
+///   extension that jobq hasn't loaded, and `writable_schema` makes SQLite skip those. It also lets a migration end by
+///   editing a table's constraints.
+/// - Adding a column checks every row, and rows that are older than a constraint may violate it.
+const BEFORE: &str = "PRAGMA writable_schema = ON; PRAGMA ignore_check_constraints = ON";
+
+/// Follows each migration. `RESET` reloads the schema, so if an edit has made it invalid, the next statement fails
+/// before the commit.
+const AFTER: &str = "PRAGMA writable_schema = RESET; PRAGMA ignore_check_constraints = OFF";
+
+/// Lists the indexes that served `queue.indexed_tags` until version 32. Their names end with the tag's.
+const TAG_INDEXES: &str =
+    "SELECT name FROM sqlite_schema WHERE type = 'index' AND lower(name) GLOB lower(?1) || '__tag_*'";
 
 const DAEMONS: &str = r#"SELECT worker, seen_at FROM "jobs__daemons" ORDER BY worker"#;
 
@@ -40,16 +62,7 @@ const VERSION: &str = "SELECT version FROM jobq_queues WHERE table_name = ?1 COL
 const REGISTER: &str = "INSERT INTO jobq_queues (table_name, version) VALUES (?1, ?2)
 ON CONFLICT (table_name) DO UPDATE SET version = excluded.version";
 
-/// What the file has under the queue's name.
-enum TableState {
-    Missing,
-    /// A table, view or index that jobq did not create.
-    Unrelated,
-    /// The queue is registered, but its table was dropped.
-    Dropped,
-    /// The queue, with its schema version.
-    Queue(i64),
-}
+const SET_VERSION: &str = "UPDATE jobq_queues SET version = ?2 WHERE table_name = ?1 COLLATE NOCASE";
 
 /// Returns the SQL that creates a queue.
 pub fn schema(table: &TableName) -> String {
@@ -58,95 +71,116 @@ pub fn schema(table: &TableName) -> String {
     format!("BEGIN IMMEDIATE;{REGISTRY};\n{tables}\n{register};\nCOMMIT;\n")
 }
 
-/// Fails if the queue exists, and is too old or too new for this version of jobq. It writes nothing.
+/// Fails if the queue exists, and this jobq doesn't know its version. It writes nothing.
 pub(super) fn check_version(connection: &Connection, options: &QueueOptions) -> Result<(), OpenError> {
-    let table = &options.table;
-    match LockWait::to_open(options.busy_timeout).retry(|| table_state(connection, table))? {
-        TableState::Queue(version) => check_supported(table.clone(), version),
-        TableState::Missing | TableState::Unrelated | TableState::Dropped => Ok(()),
+    let found = LockWait::to_open(options.busy_timeout).retry(|| find(connection, &options.table))?;
+    match File::VERSIONS.need(found, OpenMode::Create) {
+        Err(refusal @ (Refusal::Unreleased { .. } | Refusal::Newer { .. })) => {
+            Err(poll_once(File { connection, options }.explain(refusal)))
+        }
+        _ => Ok(()),
     }
 }
 
-/// Creates or upgrades the queue's tables in one transaction. Takes the write lock only if there is something to do.
+/// Creates or upgrades the queue's tables. After an error, close the connection to roll the transaction back.
 pub(super) fn migrate(connection: &Connection, options: &QueueOptions, mode: OpenMode) -> Result<(), OpenError> {
-    let table = &options.table;
     // The queries share one snapshot. Otherwise another process could create the queue between them, and its table
     // would look like one of the application's.
-    let snapshot = connection.unchecked_transaction()?;
-    if version(&snapshot, table, mode)? == Some(LATEST) {
-        return Ok(());
-    }
-    if mode == OpenMode::ReadOnly {
-        return Err(OpenError::Older { table: table.clone() });
-    }
-    drop(snapshot);
-    let begin = || Transaction::new_unchecked(connection, TransactionBehavior::Immediate);
-    let transaction = LockWait::to_open(options.busy_timeout).retry(begin)?;
-    // Another process may have migrated the queue while this one waited for the lock.
-    match version(&transaction, table, mode)? {
-        None => create(&transaction, table)?,
-        Some(LATEST) => return Ok(()),
-        Some(_) => {
-            refuse_older_daemons(&transaction, options)?;
-            apply(&transaction, table, MIGRATION)?;
-        }
-    }
-    transaction.commit()?;
-    Ok(())
+    connection.execute_batch("BEGIN")?;
+    poll_once(migration::run(&File { connection, options }, mode))?;
+    Ok(connection.execute_batch("COMMIT")?)
 }
 
 /// Creates the queue's tables in the caller's transaction.
 pub(super) fn create(connection: &Connection, table: &TableName) -> Result<()> {
     connection.execute_batch(REGISTRY)?;
-    apply(connection, table, SCHEMA)
-}
-
-fn apply(connection: &Connection, table: &TableName, script: &str) -> Result<()> {
-    connection.execute_batch(&table.put_into(script))?;
+    connection.execute_batch(&table.put_into(SCHEMA))?;
     connection.execute(REGISTER, (table.as_str(), LATEST))?;
     Ok(())
 }
 
-/// Returns the queue's schema version, or `None` if it is to be created.
-fn version(connection: &Connection, table: &TableName, mode: OpenMode) -> Result<Option<i64>, OpenError> {
-    let table = table.clone();
-    match table_state(connection, &table)? {
-        TableState::Missing if mode == OpenMode::Create => Ok(None),
-        TableState::Missing => Err(OpenError::NoTable { table }),
-        TableState::Unrelated if is_importable(connection, &table)? => Err(OpenError::ImportableTable { table }),
-        TableState::Unrelated => Err(OpenError::UnrelatedTable { table }),
-        TableState::Dropped => Err(OpenError::DroppedTable { table }),
-        TableState::Queue(version) => {
-            check_supported(table, version)?;
-            Ok(Some(version))
+struct File<'a> {
+    connection: &'a Connection,
+    options: &'a QueueOptions,
+}
+
+impl Database for File<'_> {
+    type Error = OpenError;
+
+    const VERSIONS: Versions = Versions { latest: LATEST, migrations: MIGRATIONS };
+
+    async fn find(&self) -> Result<Found, OpenError> {
+        Ok(find(self.connection, &self.options.table)?)
+    }
+
+    async fn lock(&self) -> Result<(), OpenError> {
+        // A transaction that has read can't wait for the write lock.
+        self.connection.execute_batch("ROLLBACK")?;
+        Ok(LockWait::to_open(self.options.busy_timeout).retry(|| self.connection.execute_batch("BEGIN IMMEDIATE"))?)
+    }
+
+    async fn create(&self) -> Result<(), OpenError> {
+        Ok(create(self.connection, &self.options.table)?)
+    }
+
+    async fn upgrade(&self, migrations: &[Migration]) -> Result<(), OpenError> {
+        let table = &self.options.table;
+        self.refuse_daemons()?;
+        self.drop_tag_indexes()?;
+        for migration in migrations {
+            self.connection.execute_batch(BEFORE)?;
+            self.connection.execute_batch(&table.put_into(migration.sql))?;
+            self.connection.execute_batch(AFTER)?;
+        }
+        self.connection.execute(SET_VERSION, (table.as_str(), LATEST))?;
+        Ok(())
+    }
+
+    async fn explain(&self, refusal: Refusal) -> OpenError {
+        let table = self.options.table.clone();
+        match refusal {
+            Refusal::NoQueue => OpenError::NoTable { table },
+            Refusal::Unrelated => match is_importable(self.connection, &table) {
+                Ok(true) => OpenError::ImportableTable { table },
+                Ok(false) => OpenError::UnrelatedTable { table },
+                Err(error) => error.into(),
+            },
+            Refusal::Dropped => OpenError::DroppedTable { table },
+            Refusal::Older => OpenError::Older { table },
+            Refusal::Unreleased { version } => OpenError::Unreleased { table, version },
+            Refusal::Newer { version, .. } => OpenError::Newer { table, version, known: LATEST },
         }
     }
 }
 
-fn check_supported(table: TableName, version: i64) -> Result<(), OpenError> {
-    match version {
-        ..PREVIOUS => Err(OpenError::TooOld { table, version }),
-        PREVIOUS..=LATEST => Ok(()),
-        _ => Err(OpenError::Newer { table, version, known: LATEST }),
-    }
-}
-
-/// Fails if a daemon is running, because it would misread the upgraded tables. If a daemon's worker file doesn't show
-/// whether it is alive, the time of its last report decides.
-fn refuse_older_daemons(connection: &Connection, options: &QueueOptions) -> Result<(), OpenError> {
-    let workers = Workers::of(&options.database, &options.table)?;
-    let silent_since = Timestamp::now().before(Daemon::SILENT);
-    let mut daemons = connection.prepare(&options.table.put_into(DAEMONS))?;
-    for daemon in daemons.query_map([], |row| Ok((row.get::<_, String>(0)?, row.get(1)?)))? {
-        let (worker, seen_at) = daemon?;
-        if workers.is_alive(&worker).unwrap_or(Timestamp::from_millis(seen_at) > silent_since) {
-            return Err(OpenError::OlderDaemon { worker });
+impl File<'_> {
+    /// Fails if a daemon is running. If its worker file doesn't show whether it is, the time of its last report decides.
+    fn refuse_daemons(&self) -> Result<(), OpenError> {
+        let QueueOptions { database, table, .. } = self.options;
+        let workers = Workers::of(database, table)?;
+        let silent_since = Timestamp::now().before(Daemon::SILENT);
+        let mut daemons = self.connection.prepare(&table.put_into(DAEMONS))?;
+        for daemon in daemons.query_map([], |row| Ok((row.get::<_, String>(0)?, row.get(1)?)))? {
+            let (worker, seen_at) = daemon?;
+            if workers.is_alive(&worker).unwrap_or(Timestamp::from_millis(seen_at) > silent_since) {
+                return Err(OpenError::OlderDaemon { worker });
+            }
         }
+        Ok(())
     }
-    Ok(())
+
+    /// A script can't drop them, because it can't compute their names. The next daemon indexes the tags again.
+    fn drop_tag_indexes(&self) -> Result<()> {
+        let mut list = self.connection.prepare(TAG_INDEXES)?;
+        let names = list.query_map([self.options.table.as_str()], |row| row.get(0))?;
+        for name in names.collect::<Result<Vec<String>>>()? {
+            self.connection.execute_batch(&format!(r#"DROP INDEX "{}""#, name.replace('"', "\"\"")))?;
+        }
+        Ok(())
+    }
 }
 
-fn table_state(connection: &Connection, table: &TableName) -> Result<TableState> {
+fn find(connection: &Connection, table: &TableName) -> Result<Found> {
     let exists = |name: &str| connection.query_row(OBJECT, [name], |_| Ok(())).optional().map(|row| row.is_some());
     let version: Option<i64> = if exists("jobq_queues")? {
         connection.query_row(VERSION, [table.as_str()], |row| row.get(0)).optional()?
@@ -154,9 +188,9 @@ fn table_state(connection: &Connection, table: &TableName) -> Result<TableState>
         None
     };
     Ok(match (version, exists(table.as_str())?) {
-        (None, false) => TableState::Missing,
-        (None, true) => TableState::Unrelated,
-        (Some(_), false) => TableState::Dropped,
-        (Some(version), true) => TableState::Queue(version),
+        (None, false) => Found::Nothing,
+        (None, true) => Found::Unrelated,
+        (Some(_), false) => Found::Dropped,
+        (Some(version), true) => Found::Queue { version, compatible_with: version },
     })
 }

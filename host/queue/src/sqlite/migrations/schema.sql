@@ -1,9 +1,12 @@
--- The tables of a new queue. from_0_3_0.sql must give an upgraded queue the same ones, with columns in the same order.
+-- The tables of a new queue. The migrations must give an upgraded queue the same ones.
 --
 -- The SQL is written for a queue named `jobs`. jobq replaces that prefix in every quoted name with the queue's name.
 --
 -- Times are milliseconds since 1970. Applications write to these tables with SQLite 3.38 or later, so defaults, checks and
 -- triggers must use no newer function. SQLite reports a failed constraint by its name, so the names are error messages.
+--
+-- Nothing here may call a JSON function, other than json_each and json_tree. Under `PRAGMA trusted_schema = OFF`,
+-- SQLite 3.40 refuses them in a trigger, and calls the whole file malformed if a check or an index has one.
 
 CREATE TABLE "jobs" (
   -- The order of insertion. A number is never reused.
@@ -56,11 +59,8 @@ CREATE TABLE "jobs" (
   has_steps INTEGER NOT NULL DEFAULT 0,
   group_key TEXT CONSTRAINT "group_key must have 1 to 255 bytes without NUL, or be NULL"
     CHECK (group_key IS NULL OR length(CAST(group_key AS BLOB)) BETWEEN 1 AND 255 AND instr(group_key, char(0)) = 0),
-  -- A CHECK can't iterate over an object, so this one looks at the text. Once spaces and escapes are removed, a name
-  -- whose value isn't a string is followed by a colon and something other than a quote.
   tags TEXT CONSTRAINT "tags must be a JSON object of strings, such as {""customer"": ""42""}, or be NULL"
-    CHECK (CASE WHEN tags IS NULL THEN 1 WHEN NOT json_valid(tags) OR instr(tags, char(0)) THEN 0
-      ELSE json_type(tags) = 'object' AND replace(replace(json(tags), '\\', ''), '\"', '') NOT GLOB '*[^{,:]":[^"]*' END),
+    CHECK (tags IS NULL OR ltrim(tags, char(9, 10, 13, 32)) GLOB '{*' AND instr(tags, char(0)) = 0),
   start_by INTEGER CONSTRAINT "start_by must be milliseconds since 1970, with 13 or 14 digits, or be NULL"
     CHECK (start_by IS NULL OR start_by BETWEEN 1000000000000 AND 99999999999999),
   unique_until INTEGER CONSTRAINT "unique_until must be milliseconds since 1970, with 13 or 14 digits, or be NULL"
@@ -86,7 +86,7 @@ CREATE TABLE "jobs" (
   -- after it normally hold NULL, 0 or 1, which SQLite stores in the row's header. The check finds a NUL with printf,
   -- which stops at one and is faster than instr.
   payload TEXT NOT NULL DEFAULT '{}' CONSTRAINT "payload must be JSON text without NUL"
-    CHECK (json_valid(payload) AND printf('%s', payload) = payload),
+    CHECK (printf('%s', payload) = payload),
   -- The key that the job takes over when the key's holder finishes. While this is set, unique_key is NULL and the job
   -- depends on the holder.
   next_key TEXT,
@@ -147,9 +147,73 @@ CREATE UNIQUE INDEX "jobs__exclusive" ON "jobs" (exclusive_schedule)
 -- The follow-ups of each job.
 CREATE INDEX "jobs__enqueued_by" ON "jobs" (enqueued_by) WHERE enqueued_by IS NOT NULL;
 
--- The jobs of each schedule.
-CREATE INDEX "jobs__scheduled_by" ON "jobs" (json_extract(tags, '$."jobq.schedule"'), type)
-  WHERE json_extract(tags, '$."jobq.schedule"') IS NOT NULL;
+-- The jobs of each schedule. The expression is the value of their tag, which jobq writes without spaces or escapes.
+CREATE INDEX "jobs__scheduled_by" ON "jobs" (
+  substr(tags, instr(tags, '"jobq.schedule":"') + 17, instr(substr(tags, instr(tags, '"jobq.schedule":"') + 17), '"') - 1), type)
+  WHERE instr(tags, '"jobq.schedule":"') > 0;
+
+-- Inserting text into this view checks that it is JSON, and stores nothing. The view survives if the tables are dropped.
+DROP VIEW IF EXISTS "jobs__json";
+CREATE VIEW "jobs__json" (text) AS SELECT NULL WHERE 0;
+
+-- json_tree fails on malformed text, but accepts JSON5. It writes an array or an object back as JSON, which differs
+-- from the text only in whitespace unless that was JSON5. Any other value is first put into an array.
+CREATE TRIGGER "jobs__check_json" INSTEAD OF INSERT ON "jobs__json" BEGIN
+  SELECT RAISE(ABORT, 'malformed JSON')
+  FROM (SELECT iif(type IN ('array', 'object'), value, (SELECT value FROM json_tree('[' || new.text || ']') LIMIT 1)) AS json
+        FROM json_tree(new.text) LIMIT 1)
+  WHERE json <> new.text AND trim(replace(json, ' ', ''), '[]')
+    <> trim(replace(replace(replace(replace(new.text, ' ', ''), char(9), ''), char(10), ''), char(13), ''), '[]');
+END;
+
+CREATE TRIGGER "jobs__check_insert" AFTER INSERT ON "jobs" BEGIN
+  INSERT INTO "jobs__json" VALUES (new.payload);
+  SELECT RAISE(ABORT, 'type and traceparent must not contain NUL')
+  WHERE instr(new.type, char(0)) OR instr(new.traceparent, char(0));
+END;
+
+CREATE TRIGGER "jobs__check_update" AFTER UPDATE OF type, payload, traceparent ON "jobs" BEGIN
+  INSERT INTO "jobs__json" VALUES (new.payload);
+  SELECT RAISE(ABORT, 'type and traceparent must not contain NUL')
+  WHERE instr(new.type, char(0)) OR instr(new.traceparent, char(0));
+END;
+
+-- The tags that have an index. A new index is filled a batch at a time, newest jobs first.
+CREATE TABLE "jobs__indexed_tags" (
+  name      TEXT PRIMARY KEY,
+  unindexed INTEGER NOT NULL                          -- the jobs up to this seq may be missing from it; 0: it is complete
+) STRICT, WITHOUT ROWID;
+
+-- The values of those tags.
+CREATE TABLE "jobs__tagged" (
+  seq   INTEGER NOT NULL,
+  name  TEXT NOT NULL,
+  value TEXT NOT NULL,
+  PRIMARY KEY (seq, name)
+) STRICT, WITHOUT ROWID;
+
+CREATE INDEX "jobs__tagged_values" ON "jobs__tagged" (name, value, seq);
+
+CREATE TRIGGER "jobs__tag" AFTER INSERT ON "jobs" WHEN new.tags IS NOT NULL BEGIN
+  INSERT INTO "jobs__json" VALUES (new.tags);
+  SELECT RAISE(ABORT, 'tags must be a JSON object of strings without NUL, such as {"customer": "42"}, or be NULL')
+  FROM json_each(new.tags) WHERE type <> 'text' OR instr(replace(new.tags, '\\', ''), '\u0000');
+  INSERT INTO "jobs__tagged" SELECT new.seq, key, value FROM json_each(new.tags)
+  WHERE EXISTS (SELECT 1 FROM "jobs__indexed_tags" WHERE name = key) ON CONFLICT DO NOTHING;
+END;
+
+CREATE TRIGGER "jobs__retag" AFTER UPDATE OF tags ON "jobs" BEGIN
+  DELETE FROM "jobs__tagged" WHERE seq = old.seq;
+  INSERT INTO "jobs__json" VALUES (new.tags);
+  SELECT RAISE(ABORT, 'tags must be a JSON object of strings without NUL, such as {"customer": "42"}, or be NULL')
+  FROM json_each(new.tags) WHERE type <> 'text' OR instr(replace(new.tags, '\\', ''), '\u0000');
+  INSERT INTO "jobs__tagged" SELECT new.seq, key, value FROM json_each(new.tags)
+  WHERE EXISTS (SELECT 1 FROM "jobs__indexed_tags" WHERE name = key) ON CONFLICT DO NOTHING;
+END;
+
+CREATE TRIGGER "jobs__forget_tags" AFTER DELETE ON "jobs" WHEN old.tags IS NOT NULL BEGIN
+  DELETE FROM "jobs__tagged" WHERE seq = old.seq;
+END;
 
 -- One row for each attempt that has ended.
 CREATE TABLE "jobs__attempts" (
@@ -280,7 +344,7 @@ CREATE TABLE "jobs__signals" (
   sent_at INTEGER NOT NULL DEFAULT (CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER)),
   sent_by TEXT,
   value   TEXT NOT NULL DEFAULT 'null' CONSTRAINT "value must be JSON text of at most 256 KiB, without NUL"
-    CHECK (length(CAST(value AS BLOB)) <= 262144 AND json_valid(value) AND instr(value, char(0)) = 0),
+    CHECK (length(CAST(value AS BLOB)) <= 262144 AND instr(value, char(0)) = 0),
   PRIMARY KEY (seq, name)
 ) STRICT;
 
@@ -298,6 +362,11 @@ CREATE TRIGGER "jobs__check_signal" BEFORE INSERT ON "jobs__signals" BEGIN
     WHEN (SELECT count(*) FROM "jobs__signals" WHERE seq = new.seq) >= 100
       THEN RAISE(ABORT, 'too many signals: a job can receive at most 100')
   END;
+END;
+
+CREATE TRIGGER "jobs__check_signal_value" AFTER INSERT ON "jobs__signals" BEGIN
+  INSERT INTO "jobs__json" VALUES (new.value);
+  SELECT RAISE(ABORT, 'sent_by must not contain NUL') WHERE instr(new.sent_by, char(0));
 END;
 
 CREATE TRIGGER "jobs__wake" AFTER INSERT ON "jobs__signals" BEGIN
@@ -401,7 +470,7 @@ CREATE TABLE "jobs__schedules" (
             CONSTRAINT "type must have 1 to 64 of the characters A-Z a-z 0-9 _ . -"
             CHECK (length(type) BETWEEN 1 AND 64 AND type NOT GLOB '*[^A-Za-z0-9_.-]*'),
   payload   TEXT NOT NULL DEFAULT '{}'
-            CONSTRAINT "payload must be JSON text without NUL" CHECK (json_valid(payload) AND instr(payload, char(0)) = 0),
+            CONSTRAINT "payload must be JSON text without NUL" CHECK (instr(payload, char(0)) = 0),
   cron      TEXT,                                     -- in the time zone `zone`
   every_ms  INTEGER
             CONSTRAINT "every_ms must be 1000 (a second) to 31622400000 (366 days)" CHECK (every_ms BETWEEN 1000 AND 31622400000),
@@ -420,6 +489,18 @@ CREATE TABLE "jobs__schedules" (
   error     TEXT,                                     -- why it enqueues nothing
   CONSTRAINT "either cron or every_ms must be set" CHECK ((cron IS NULL) <> (every_ms IS NULL))
 ) STRICT, WITHOUT ROWID;
+
+CREATE TRIGGER "jobs__check_schedule_insert" AFTER INSERT ON "jobs__schedules" BEGIN
+  INSERT INTO "jobs__json" VALUES (new.payload);
+  SELECT RAISE(ABORT, 'name, type, cron and zone must not contain NUL')
+  WHERE instr(new.name || new.type || ifnull(new.cron, '') || new.zone, char(0));
+END;
+
+CREATE TRIGGER "jobs__check_schedule_update" AFTER UPDATE OF name, type, payload, cron, zone ON "jobs__schedules" BEGIN
+  INSERT INTO "jobs__json" VALUES (new.payload);
+  SELECT RAISE(ABORT, 'name, type, cron and zone must not contain NUL')
+  WHERE instr(new.name || new.type || ifnull(new.cron, '') || new.zone, char(0));
+END;
 
 -- When a schedule is retimed or resumed, its next run is computed from now, unless the same update sets next_at.
 CREATE TRIGGER "jobs__reschedule" AFTER UPDATE OF cron, every_ms, zone, paused_at ON "jobs__schedules"

@@ -1,5 +1,5 @@
-//! Attempts, log lines, steps and signals whose job is gone. The delete trigger removes them with the job, but SQLite
-//! does not run it for a row that another process's `INSERT OR REPLACE` replaces.
+//! Attempts, log lines, steps, signals and tags whose job is gone. The delete trigger removes them with the job, but
+//! SQLite does not run it for a row that another process's `INSERT OR REPLACE` replaces.
 //!
 //! [`find`] scans the tables a slice at a time, on a reader; [`delete`] writes.
 
@@ -29,7 +29,7 @@ macro_rules! tables {
     };
 }
 
-const TABLES: [(Sql, Sql); 4] = tables!("jobs__attempts", "jobs__logs", "jobs__steps", "jobs__signals");
+const TABLES: [(Sql, Sql); 5] = tables!("jobs__attempts", "jobs__logs", "jobs__steps", "jobs__signals", "jobs__tagged");
 
 /// How many jobs one call of `find` checks in each table. Checking this many takes a few milliseconds.
 const SLICE: usize = 2_000;

@@ -71,7 +71,7 @@ async fn a_trigger_function_refuses_other_tables_even_after_a_blanket_grant() {
 async fn a_role_that_may_not_migrate_is_told_that_the_owner_must() {
     let options = options();
     let owner = connect(url(), "jobq").await;
-    super::upgrade::restore_0_3_0(&options);
+    super::upgrade::restore("0.3.0", &options);
     reader(&owner, &options).await;
     let name = &options.schema;
     owner.batch_execute(&format!("GRANT pg_read_all_data TO reader_{name}")).await.unwrap();

@@ -1,4 +1,4 @@
-//! Upgrades of the queue that jobq 0.3.0 saved, and daemons of different versions on one queue.
+//! Upgrades of the queues that released versions have saved, and daemons of different versions on one queue.
 
 use std::assert_matches;
 use std::fs;
@@ -12,6 +12,7 @@ use tokio_postgres::Client;
 use super::external::connect;
 use super::plans::run_every_operation;
 use super::{options, url};
+use crate::migration::FORMATS;
 use crate::store::job;
 
 /// Describes every object in the schema `$1`, with one row for each.
@@ -53,12 +54,13 @@ async fn migrate(admin: &Client, options: &PostgresOptions, older: i64) {
     admin.batch_execute(&sql).await.unwrap();
 }
 
-/// Loads the queue that jobq 0.3.0 saved into the schema of `options`.
-pub(super) fn restore_0_3_0(options: &PostgresOptions) {
-    let dump = fs::read_to_string(repository().join("tests/support/upgrade/0.3.0/postgres.sql")).unwrap();
+/// Loads the saved queue of a format into the schema of `options`.
+pub(super) fn restore(format: &str, options: &PostgresOptions) {
+    let dump = fs::read_to_string(repository().join(format!("tests/support/upgrade/{format}/postgres.sql"))).unwrap();
     let name = options.schema.as_str();
+    let dump = dump.replace(&format!("release_{}", format.replace(['.', '-'], "_")), name);
     // The dump has the report of a killed daemon, which must not look recent whatever this machine's clock says.
-    let script = format!("{} UPDATE {name}.jobs__daemons SET seen_at = 'epoch'", dump.replace("release_0_3_0", name));
+    let script = format!("{dump} UPDATE {name}.jobs__daemons SET seen_at = 'epoch'");
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, script).unwrap();
     let output = postgres::psql().args([url(), "--set=ON_ERROR_STOP=1", "--file"]).arg(file.path()).output();
@@ -66,10 +68,10 @@ pub(super) fn restore_0_3_0(options: &PostgresOptions) {
     assert!(output.status.success(), "{output:?}");
 }
 
-/// Returns a queue of jobq 0.3.0, and a connection that has the queue's schema as its search path.
-pub(crate) async fn queue_of_0_3_0() -> (PostgresOptions, Client) {
+/// Returns the saved queue of a format, and a connection that has the queue's schema as its search path.
+pub(crate) async fn saved_queue(format: &str) -> (PostgresOptions, Client) {
     let options = options();
-    restore_0_3_0(&options);
+    restore(format, &options);
     let admin = connect(url(), "jobq").await;
     admin.batch_execute(&format!("SET search_path = {}", options.schema)).await.unwrap();
     (options, admin)
@@ -98,66 +100,84 @@ async fn definitions(options: &PostgresOptions) -> Vec<String> {
 
 #[test]
 async fn a_new_queue_has_the_schema_of_an_upgraded_one() {
-    let (upgraded, admin) = queue_of_0_3_0().await;
-    open(&upgraded).unwrap();
-    let expected = definitions(&upgraded).await;
-    assert!(expected.len() > 300, "{expected:#?}");
-
     let created = options();
     open(&created).unwrap();
+    let expected = definitions(&created).await;
+    assert!(expected.len() > 300, "{expected:#?}");
+
+    let admin = connect(url(), "jobq").await;
     let scripted = options();
     admin.batch_execute(&schema(&scripted)).await.unwrap();
-    for options in [created, scripted] {
+    let mut queues = vec![("scripted", scripted)];
+    for format in &FORMATS[1..] {
+        let opened = options();
+        restore(format, &opened);
+        open(&opened).unwrap();
+        let scripted = options();
+        restore(format, &scripted);
+        admin.batch_execute(&schema(&scripted)).await.unwrap();
+        queues.extend([(*format, opened), (*format, scripted)]);
+    }
+    for (format, options) in queues {
         let found = definitions(&options).await;
         for (found, expected) in found.iter().zip(&expected) {
-            assert_eq!(found, expected);
+            assert_eq!(found, expected, "{format}");
         }
-        assert_eq!(found.len(), expected.len());
-        let differing =
-            format!("SELECT count(*) FROM (TABLE jobq_queues EXCEPT TABLE {}.jobq_queues) AS row", options.schema);
+        assert_eq!(found.len(), expected.len(), "{format}");
+        let differing = format!(
+            "SELECT count(*) FROM (TABLE {}.jobq_queues EXCEPT TABLE {}.jobq_queues) AS row",
+            created.schema, options.schema
+        );
         assert_eq!(number(&admin, &differing).await, 0);
     }
 }
 
-/// Returns the sorted rows of all tables in the connection's schema, as text.
-async fn rows(admin: &Client) -> Vec<String> {
-    let tables = "SELECT tablename::text FROM pg_tables WHERE schemaname = current_schema";
-    let mut rows = Vec::new();
-    for table in admin.query(tables, &[]).await.unwrap() {
-        let query = format!("SELECT stored::text FROM {} AS stored", table.get::<_, &str>(0));
-        rows.extend(admin.query(&query, &[]).await.unwrap().iter().map(|row| row.get::<_, String>(0)));
-    }
-    rows.sort();
-    rows
+#[test]
+async fn the_printed_sql_refuses_a_version_that_was_never_released() {
+    let (options, admin) = saved_queue("0.3.0").await;
+    admin.batch_execute("UPDATE jobq_queues SET version = 17").await.unwrap();
+    let error = admin.batch_execute(&schema(&options)).await.unwrap_err();
+    assert!(error.as_db_error().unwrap().message().contains("version 17, which no release"), "{error:?}");
 }
 
 #[test]
-async fn a_queue_from_before_0_3_0_is_refused_and_left_unchanged() {
-    let last_release = "UPDATE jobq_queues SET version = 18, compatible_with = 18";
-    let much_older = "UPDATE jobq_queues SET version = 1; ALTER TABLE jobq_queues DROP COLUMN compatible_with";
-    for downgrade in [last_release, much_older] {
-        let (options, admin) = queue_of_0_3_0().await;
-        admin.batch_execute(downgrade).await.unwrap();
-        let old_definitions = definitions(&options).await;
-        let old_rows = rows(&admin).await;
-        assert!(old_rows.iter().any(|row| row.contains("shop.order")), "{old_rows:?}");
+async fn the_daemons_role_gets_the_new_tables_and_the_applications_role_does_not() {
+    let (options, admin) = saved_queue("schema-16").await;
+    let name = &options.schema;
+    let roles = format!(
+        "CREATE ROLE daemon_{name}; GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA {name} TO daemon_{name};
+         CREATE ROLE app_{name}; GRANT SELECT ON jobs, jobs__attempts, jobs__steps TO app_{name}"
+    );
+    admin.batch_execute(&roles).await.unwrap();
+    open(&options).unwrap();
 
-        for mode in [OpenMode::Create, OpenMode::Existing, OpenMode::ReadOnly] {
-            let error = PostgresStore::open(options.clone(), mode).map(drop).unwrap_err();
-            assert!(matches!(error, OpenError::TooOld { .. }), "{error}");
-            assert!(error.to_string().contains("upgrade it with `jobq migrate` of jobq 0.3.0 first"), "{error}");
-        }
-        let error = connect(url(), "jobq").await.batch_execute(&schema(&options)).await.unwrap_err();
-        assert!(error.as_db_error().unwrap().message().contains("older than jobq 0.3.0"), "{error:?}");
+    let tables = "SELECT count(*) FROM pg_class WHERE relnamespace = current_schema()::regnamespace AND relkind = 'r'";
+    let allowed = |role, privilege| format!("{tables} AND has_table_privilege('{role}_{name}', oid, '{privilege}')");
+    assert_eq!(number(&admin, &allowed("daemon", "DELETE")).await, number(&admin, tables).await);
+    assert_eq!(number(&admin, &allowed("app", "SELECT")).await, 3);
+}
 
-        assert_eq!(definitions(&options).await, old_definitions);
-        assert_eq!(rows(&admin).await, old_rows);
-    }
+#[test]
+async fn an_upgrade_whose_session_is_killed_can_be_repeated() {
+    let (options, admin) = saved_queue("schema-16").await;
+    let before = definitions(&options).await;
+    // Only the last migration updates a schedule with this time, so the others have run when the session ends.
+    let trap = "
+        CREATE FUNCTION crash() RETURNS trigger LANGUAGE plpgsql
+          AS 'BEGIN PERFORM pg_terminate_backend(pg_backend_pid()); PERFORM pg_sleep(60); RETURN new; END';
+        UPDATE jobs__schedules SET next_at = 'infinity';
+        CREATE TRIGGER crash BEFORE UPDATE OF next_at ON jobs__schedules FOR EACH ROW EXECUTE FUNCTION crash()";
+    admin.batch_execute(trap).await.unwrap();
+    open(&options).map(drop).unwrap_err();
+
+    admin.batch_execute("DROP FUNCTION crash CASCADE").await.unwrap();
+    assert_eq!(definitions(&options).await, before);
+    open(&options).unwrap().enqueue(WriteContext::local(), vec![job("work")]).await.unwrap();
 }
 
 #[test]
 async fn the_application_keeps_its_rows_triggers_and_indexes() {
-    let (options, admin) = queue_of_0_3_0().await;
+    let (options, admin) = saved_queue("0.3.0").await;
     let application = "
         CREATE TABLE invoices (job bigint REFERENCES jobs (seq) ON DELETE CASCADE);
         INSERT INTO invoices VALUES (2);
@@ -178,7 +198,7 @@ async fn the_application_keeps_its_rows_triggers_and_indexes() {
 
 #[test]
 async fn the_upgrade_waits_until_older_daemons_have_stopped() {
-    let (options, admin) = queue_of_0_3_0().await;
+    let (options, admin) = saved_queue("0.3.0").await;
     let has_a_session = "SELECT pg_advisory_lock_shared(1785684598, session_key::int) FROM jobs__daemons";
     let is_reconnecting = "SELECT pg_advisory_unlock_all(); UPDATE jobs__daemons SET seen_at = now()";
     let is_behind_a_pooler = "UPDATE jobs__daemons SET session_key = NULL";
@@ -228,7 +248,7 @@ async fn the_printed_sql_brings_an_older_queue_up_to_date() {
     let options = options();
     let admin = connect(url(), "jobq").await;
     let sql = schema(&options);
-    restore_0_3_0(&options);
+    restore("0.3.0", &options);
     let reads = || PostgresStore::open(options.clone(), OpenMode::ReadOnly).map(drop);
     assert_matches!(reads(), Err(OpenError::Older { .. }));
     admin.batch_execute(&sql).await.unwrap();
@@ -253,7 +273,7 @@ async fn reader(options: &PostgresOptions) -> Client {
 
 #[test]
 async fn the_application_keeps_writing_while_the_upgrade_waits_for_a_reader() {
-    let (options, admin) = queue_of_0_3_0().await;
+    let (options, admin) = saved_queue("0.3.0").await;
     let reader = reader(&options).await;
     let upgrade = tokio::task::spawn_blocking(move || open(&options).map(drop));
     let waiting = "SELECT count(*) FROM pg_locks WHERE NOT granted AND relation = 'jobs__changed_parents'::regclass";
@@ -271,7 +291,7 @@ async fn the_application_keeps_writing_while_the_upgrade_waits_for_a_reader() {
 
 #[test]
 async fn an_upgrade_that_gives_up_names_what_blocks_it() {
-    let (options, admin) = queue_of_0_3_0().await;
+    let (options, admin) = saved_queue("0.3.0").await;
     let reader = reader(&options).await;
     let process = number(&reader, "SELECT pg_backend_pid()::bigint").await;
     let error = admin.batch_execute(&format!("SET lock_timeout = 1; {}", schema(&options))).await.unwrap_err();
@@ -282,11 +302,10 @@ async fn an_upgrade_that_gives_up_names_what_blocks_it() {
 /// The changelog promises this. If a migration must rewrite a table, say so there, and in the upgrade guide.
 #[test]
 async fn the_upgrade_rewrites_no_table() {
-    let (options, admin) = queue_of_0_3_0().await;
+    let (options, admin) = saved_queue("0.4.0").await;
     let versions = "
         SELECT (SELECT sum(xmin::text::bigint) FROM jobs)::bigint + sum(relfilenode::bigint)::bigint FROM pg_class
-        WHERE relnamespace = current_schema()::regnamespace AND relkind = 'r' 
-          AND relname NOT IN ('jobs__stuck', 'jobs__code', 'jobs__releases')";
+        WHERE relnamespace = current_schema()::regnamespace AND relkind = 'r'";
     let before = number(&admin, versions).await;
     open(&options).unwrap();
     assert_eq!(number(&admin, versions).await, before);

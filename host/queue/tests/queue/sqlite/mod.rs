@@ -1,6 +1,7 @@
 //! Tests that only concern the queue in a SQLite file.
 
 mod activity;
+mod backup;
 mod cleanup;
 mod counts;
 mod db_files;
@@ -13,6 +14,8 @@ mod schedules;
 mod schema;
 mod search;
 mod sharing;
+mod tag_indexes;
+mod untrusted_schema;
 pub(crate) mod upgrade;
 mod workers;
 
@@ -48,5 +51,18 @@ impl File {
     /// A connection of another program.
     pub(crate) fn external(&self) -> Connection {
         Connection::open(self.path()).unwrap()
+    }
+
+    /// Adds objects that need an application's own extension, function and collation. `users` has one row.
+    fn add_unresolvable_objects(&self) {
+        let objects = "
+            CREATE VIEW report AS SELECT * FROM table_of_an_extension;
+            CREATE TABLE users (name TEXT COLLATE nocase CHECK (name LIKE 'a%'));
+            CREATE INDEX by_name ON users (lower(name), name);
+            INSERT INTO users VALUES ('ana');
+            PRAGMA writable_schema = ON;
+            UPDATE sqlite_schema SET sql = replace(replace(replace(sql, 'nocase', 'german'), 'LIKE', 'REGEXP'), 'lower', 'slug')
+            WHERE tbl_name = 'users'";
+        self.external().execute_batch(objects).unwrap();
     }
 }

@@ -47,7 +47,7 @@ fn the_table_refuses_invalid_values_and_reports_what_is_expected() {
         ("cron", "NULL", "either cron or every_ms"),
         ("cron, every_ms", "'* * * * *', 1000", "either cron or every_ms"),
         ("every_ms", "0", "every_ms must be 1000 (a second)"),
-        ("every_ms, payload", "1000, '{'", "payload must be JSON text"),
+        ("every_ms, payload", "1000, '{'", "malformed JSON"),
         ("every_ms, missed", "1000, 'never'", "missed must be last, all or skip"),
         ("every_ms, overlap", "1000, 'no'", "overlap must be allow or skip"),
         ("every_ms, jitter_ms", "1000, -1", "jitter_ms must be 0 to"),

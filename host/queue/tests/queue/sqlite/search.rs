@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jobq_queue::prelude::*;
-use jobq_queue::{Filter, JobTime, Moment, Order, Status, Tags};
+use jobq_queue::{Filter, JobTime, Moment, Order, Status};
 use rusqlite::params;
 
 use super::File;
@@ -50,35 +50,6 @@ async fn a_period_limits_what_is_compared() {
         let page = store.summaries(before).await.unwrap();
         assert!(page.compared < 6_000 && page.jobs.len() == 500, "{} {order:?}", page.compared);
     }
-}
-
-#[test]
-async fn an_index_finds_the_jobs_of_a_tag_and_exists_only_on_request() {
-    let file = File::new();
-    let store = file.store();
-    let external = file.external();
-    external.execute("INSERT INTO jobs (type, tags) VALUES ('work', '{\"customer\": \"42\"}')", []).unwrap();
-    fill(&file, 30_000);
-    let mut tags = Tags::default();
-    tags.set("customer", "42").unwrap();
-    let filter = Filter { tags, limit: 5, ..Filter::default() };
-    let names = || {
-        let sql = "SELECT group_concat(name) FROM (SELECT name FROM sqlite_schema WHERE name GLOB 'jobs__tag_*' ORDER BY name)";
-        external.query_row(sql, [], |row| row.get::<_, Option<String>>(0)).unwrap()
-    };
-    let index =
-        async |tags: &[&str]| store.index_tags(tags.iter().map(|tag| (*tag).to_owned()).collect()).await.unwrap();
-    index(&["customer", "a.b"]).await;
-    assert_eq!(names().as_deref(), Some("jobs__tag_a.b,jobs__tag_customer"));
-    let version = || external.query_row("PRAGMA data_version", [], |row| row.get::<_, i64>(0)).unwrap();
-    let before = version();
-    index(&["customer", "a.b"]).await;
-    assert_eq!(version(), before, "nothing to do");
-    let page = store.summaries(filter.clone()).await.unwrap();
-    assert_eq!((page.jobs.len(), page.compared), (1, 1));
-    index(&["a.b"]).await;
-    assert_eq!(names().as_deref(), Some("jobs__tag_a.b"));
-    assert!(store.summaries(filter).await.unwrap().compared > 10_000);
 }
 
 #[test]

@@ -1,5 +1,4 @@
--- Upgrades a queue from jobq 0.3.0 to the schema in schema.sql. Tables are altered in place, because rebuilding one
--- would drop the application's triggers and indexes.
+-- Upgrades a queue from jobq 0.3.0 to 0.4.0.
 
 CREATE TABLE "jobs__stuck" (
   seq   INTEGER PRIMARY KEY,
