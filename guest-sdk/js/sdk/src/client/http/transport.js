@@ -1,9 +1,10 @@
 import { setImmediate } from 'node:timers/promises'
 
-import { buildConnector, Pool } from 'undici'
+import { buildConnector, EnvHttpProxyAgent, Pool } from 'undici'
 
 import { MAX_TIMER } from '../../values/duration.js'
 import { ConnectionFailed } from '../../errors.js'
+import { proxyFor } from './proxy.js'
 
 /**
  * @typedef {object} HttpRequest
@@ -35,9 +36,25 @@ export class Transport {
    * @param {number} [connections] default: unlimited
    */
   constructor(origin, connections) {
-    const connect = buildConnector({ allowH2: false })
+    const tls = { allowH2: false }
+    const connect = buildConnector(tls)
+    const httpsProxy = proxyFor(origin)
     this.#origin = origin
-    this.#pool = new Pool(origin, {
+    if (httpsProxy === undefined) {
+      this.#pool = this.#newPool(connect, connections)
+    } else {
+      /** The agent passes the connector for the route that it has chosen. @type {(_: unknown, route: any) => Pool} */
+      const factory = (_, route) => this.#newPool(route.connect, connections)
+      this.#pool = new EnvHttpProxyAgent({ httpProxy: '', httpsProxy, connect, requestTls: tls, factory })
+    }
+  }
+
+  /**
+   * @param {import('undici').buildConnector.connector} connect
+   * @param {number} [connections]
+   */
+  #newPool(connect, connections) {
+    return new Pool(this.#origin, {
       connections,
       headersTimeout: 0,
       bodyTimeout: 0,
@@ -93,7 +110,7 @@ export class Transport {
       const chunks = []
       /** @type {HttpResponse} */
       const response = { status: 0, headers: {}, text: '' }
-      this.#pool.dispatch(chunked(request), {
+      this.#pool.dispatch({ origin: this.#origin, ...chunked(request) }, {
         onRequestStart: (started) => (isSettled ? started.abort(new Error('abandoned')) : (controller = started)),
         onResponseStart: (_, status, headers) => {
           response.status = status

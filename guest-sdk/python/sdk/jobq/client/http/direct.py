@@ -49,6 +49,9 @@ def _is_ordinary(endpoint: Endpoint, call: Call) -> bool:
     # gevent and eventlet replace the class with one whose sockets work only in the thread that has created them.
     if socket.socket.__module__ != "socket":
         return False
+    # Only aiohttp opens tunnels.
+    if endpoint.proxy is not None:
+        return False
     # Only aiohttp waits for `100 Continue` before it sends a large body.
     if sum(len(job.json) for job in call.jobs) > LARGE_BODY:
         return False

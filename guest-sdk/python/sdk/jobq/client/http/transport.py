@@ -10,10 +10,12 @@ from urllib.parse import urlsplit
 
 import aiohttp
 import msgspec
+from yarl import URL
 
 from ...errors import JobqError
 from ...values.duration import Duration, seconds
 from ...values.encoding import Confidential
+from .proxy import proxy_for
 from .response import Response, no_response
 from .retries import Retries
 
@@ -45,6 +47,7 @@ class Endpoint:
     url: str
     token: str | None = field(repr=False)
     timeout: float
+    proxy: URL | None = field(repr=False)
 
     @classmethod
     def resolve(cls, url: str | None, token: str | None, timeout: Duration) -> "Endpoint":
@@ -59,7 +62,7 @@ class Endpoint:
         token = token or os.environ.get("JOBQ_TOKEN")
         if token and not (isinstance(token, str) and token.isascii() and token.isprintable()):
             raise ValueError("the token is invalid: expected printable ASCII, without a trailing newline")
-        return cls(url.rstrip("/"), token, seconds(timeout))
+        return cls(url.rstrip("/"), token, seconds(timeout), proxy_for(url))
 
     def headers(self) -> dict[str, str]:
         """Returns the headers that every request has."""
@@ -117,11 +120,16 @@ class Transport:
                 data=io.BytesIO(body or b"") if is_large else body,
                 headers={**self._headers, **content_type, **(headers or {})},
                 timeout=limits,
+                proxy=self.endpoint.proxy,
                 allow_redirects=False,
                 expect100=is_large,
                 middlewares=[_send_once] if method in ("PUT", "DELETE") else None,
             ) as response:
                 content = await response.read()
+        except aiohttp.ClientHttpProxyError as refusal:
+            # aiohttp's error is left out, because it shows the proxy's password.
+            reason = f"the proxy in HTTPS_PROXY responded with status {refusal.status}"
+            raise no_response(url, reason, was_sent=False, may_be_locked=False) from None
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as cause:
             reason = str(cause) or f"timed out after {timeout:.3g} s"
             was_sent = not isinstance(cause, (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError))
