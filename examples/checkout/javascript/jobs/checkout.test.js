@@ -5,15 +5,15 @@ import { test } from 'node:test'
 import { handle } from './checkout.js'
 import { attempt, fake } from 'jobq-sdk/testing'
 
-const env = { SHOP_URL: 'https://shop.example', PAY_KEY: 'key', REMIND_SECONDS: '0', APPROVAL_SECONDS: '3600' }
+const env = { SHOP_URL: 'https://127.0.0.1:1', PAY_KEY: 'key', REMIND_SECONDS: '0', APPROVAL_SECONDS: '3600' }
 const order = {
-  url: 'https://shop.example/orders/17',
+  url: 'https://127.0.0.1:1/orders/17',
   response: { json: { id: 17, total: 950, email: 'ana@example.com' } },
 }
 const largeOrder = { ...order, response: { json: { ...order.response.json, total: 50_001 } } }
 const charge = {
   method: 'POST',
-  url: 'https://shop.example/charges',
+  url: 'https://127.0.0.1:1/charges',
   headers: { authorization: 'Bearer key' },
   json: { order: 17, amount: 950 },
   response: { json: { id: 'ch_1' } },

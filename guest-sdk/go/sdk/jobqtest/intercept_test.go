@@ -10,7 +10,7 @@ import (
 )
 
 func TestExchangesAnswerTheDefaultClient(t *testing.T) {
-	const url = "https://api.example.com/plans"
+	const url = "https://127.0.0.1:1/plans"
 	created := jobq.RecordedResponse{Status: 201, Headers: map[string]string{"location": "/plans/8"}, Body: "created"}
 	plan := "large"
 	exchange := jobq.Exchange{Method: "POST", URL: url, Body: &plan, Response: created}

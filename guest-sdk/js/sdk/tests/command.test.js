@@ -208,7 +208,7 @@ test('a worker that cannot start says why, and exits with 2', async (t) => {
       /`other` and another external type give A different values/,
     ],
     [{ ...valid, '.env': 'JOBQ_JOBS__WORK__ENV__A=1' }, [], /a worker doesn't apply JOBQ_JOBS__WORK__ENV__A/],
-    [{ ...valid, 'a.env': 'JOBQ_URL=http://other' }, ['--env-file', 'a.env'], /JOBQ_URL has one value in the environment/],
+    [{ ...valid, 'a.env': 'JOBQ_URL=http://127.0.0.1:1' }, ['--env-file', 'a.env'], /JOBQ_URL has one value in the environment/],
     [valid, ['other'], /`other` has no handler: expected jobs\/other\.ts or \.js/],
     [valid, ['--concurency', '1'], /Unknown option '--concurency'/],
     [valid, ['--grace', 'soon'], /"soon" is not a duration/],

@@ -260,7 +260,7 @@ class VariablesTest(CommandTest):
             self.assertIn(message, self.refusal())
 
     def test_a_variable_is_not_silently_ignored(self) -> None:
-        self.write({"jobq.toml": SETTINGS, "jobs/work.py": ECHO, "other.env": "JOBQ_URL=http://other"})
+        self.write({"jobq.toml": SETTINGS, "jobs/work.py": ECHO, "other.env": "JOBQ_URL=http://127.0.0.1:1"})
         self.assertIn("JOBQ_URL has one value in the environment", self.refusal("--env-file", "other.env"))
         self.write({".env": "JOBQ_JOBS__WORK__ENV__A=1"})
         self.assertIn("a worker doesn't apply JOBQ_JOBS__WORK__ENV__A", self.refusal())

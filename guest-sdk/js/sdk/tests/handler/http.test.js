@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { ensureOk } from '../../src/index.js'
 import { attempt, fake } from '../../src/testing.js'
 
-const url = 'https://api.example/orders?token=secret'
+const url = 'https://127.0.0.1:1/orders?token=secret'
 
 const outcome = (exchange) =>
   attempt(() => ensureOk(fetch(url)).then(() => 'ok'), {}, fake({ http: [{ url, ...exchange }] }))
@@ -35,7 +35,7 @@ test('a failed request is a retry or fatal by its kind', async () => {
 
 test('an error has the origin and the start of the body, but not the query', async () => {
   const { val } = await outcome({ response: { status: 400, body: `no\n such ${'x'.repeat(1000)}` } })
-  assert.match(val, /^HttpError: GET https:\/\/api\.example answered 400; body starts with: no such x{192}…\n/)
+  assert.match(val, /^HttpError: GET https:\/\/127\.0\.0\.1:1 answered 400; body starts with: no such x{192}…\n/)
   assert.doesNotMatch(val, /secret/)
 })
 

@@ -7,7 +7,7 @@ import { attempts } from './attempts.js'
 
 const OPTIONS = { http: () => ({}), signals: { approve: 1 } }
 
-const request = () => fetch('https://a.example')
+const request = () => fetch('https://127.0.0.1:1')
 
 test('a timer beside a step or a wait is fatal, and the error says where it was set', async () => {
   for (const pending of [(_, step) => step('a'), (ctx) => ctx.sleep('a', '1d')]) {

@@ -121,7 +121,7 @@ test('a sleep snoozes until its stored end', async () => {
 
 test('a sleep cannot be swallowed, and nothing after it is recorded', async () => {
   const ctx = fake({ http: () => ({}) })
-  const effects = [() => ctx.enqueue('a'), () => ctx.log.info('a'), () => fetch('https://a.example')]
+  const effects = [() => ctx.enqueue('a'), () => ctx.log.info('a'), () => fetch('https://127.0.0.1:1')]
   const carryOn = () => Promise.allSettled(effects.map(async (effect) => effect()))
   const { tag } = await run(() => ctx.sleep('nap', '1d').catch(carryOn), ctx)
   assert.deepEqual([tag, ctx.followUps, ctx.lines, ctx.requests], ['snooze', [], [], []])
