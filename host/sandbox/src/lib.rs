@@ -43,7 +43,7 @@ pub use self::grants::origin::{HttpGrant, HttpProxy, OriginError, PrivateHost};
 pub use self::grants::secrets::{LOG_BOUNDS, MAX_SECRET_LEN, MIN_SECRET_LEN, Secret, Secrets};
 pub use self::grants::tcp::{TcpGrant, TcpGrantError};
 pub use self::grants::{DirGrant, Grants};
-pub use self::imports::network::{NetworkOptions, Resolver, SystemResolver};
+pub use self::imports::network::{Connector, NetworkOptions, Resolver, SystemResolver};
 pub use self::limits::disk::DiskReserve;
 pub use self::limits::{Limits, Metering};
 pub use self::load::componentize::componentize;

@@ -402,6 +402,34 @@ mod tests {
     }
 
     #[test]
+    fn the_grant_of_any_host_allows_public_hosts_with_its_scheme_and_port() {
+        for uri in ["https://example.com/", "https://8.8.8.8/", "https://[2606:4700::1111]/"] {
+            assert!(
+                allows("https://*", uri) && !allows("https://*:8443", uri) && !allows("http://*:443", uri),
+                "{uri}"
+            );
+        }
+        assert!(allows("https://*:8443", "https://example.com:8443/"));
+    }
+
+    #[test]
+    fn the_grant_of_any_host_allows_no_reserved_address() {
+        for host in [
+            "10.0.0.1",
+            "169.254.169.254",
+            "[::ffff:169.254.169.254]",
+            "[::127.0.0.1]",
+            "[64:ff9b::7f00:1]",
+            "[2002:7f00:1::]",
+            "[fe80::1]",
+            "[fe80::1%25lo]",
+            "example.com@10.0.0.1",
+        ] {
+            assert!(!allows("http://*", &format!("http://{host}/")), "{host}");
+        }
+    }
+
+    #[test]
     fn names_that_resolvers_read_as_addresses_are_refused() {
         for text in ["http://2130706433", "http://0x7f.1", "http://127.1", "http://1.2.3.4.5", "http://256.1.1.1"] {
             assert_eq!(HttpGrant::parse(text), Err(OriginError::Number), "{text}");

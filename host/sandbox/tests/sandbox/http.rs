@@ -16,7 +16,7 @@ use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::PrivateKeyDer;
 
-use super::http_send::resolves;
+use super::network::{Reachable, resolves};
 use super::server::{ConnectionHandler, Server, head_of, ok, until_closed};
 use super::support::Run;
 
@@ -327,11 +327,12 @@ async fn a_refused_connection_is_a_descriptive_error() {
     let server = Server::responding("").await;
     let address = server.http();
     let port = ReservedPort::any();
+    let _reachable = Reachable::at(port.address());
     let closed = format!("http://{}", port.address());
     assert_ne!(address, closed);
     let (error, log) = refused(json!({"url": closed}), &[&closed]).await;
     assert!(error.contains("ConnectionRefused") && log.is_empty(), "{error} {log}");
-    let (error, _) = refused(json!({"url": "http://nowhere.invalid"}), &["http://*.invalid"]).await;
+    let (error, _) = refused(json!({"url": "http://nowhere.test"}), &["http://*.test"]).await;
     assert!(error.contains("ErrorCode::Dns"), "{error}");
 }
 

@@ -114,7 +114,7 @@ async fn a_request_is_repeated_only_once() {
 
 #[test]
 async fn an_address_that_is_no_longer_granted_is_not_used_again() {
-    super::http_send::resolves("pooled.test", &[&[std::net::Ipv4Addr::LOCALHOST.into()]]);
+    super::network::resolves("pooled.test", &[&[std::net::Ipv4Addr::LOCALHOST.into()]]);
     let server = Server::serving(|_, _| ok("").into_bytes()).await;
     let name = format!("http://pooled.test:{}", server.address.port());
     let request = json!([{"url": name}]);

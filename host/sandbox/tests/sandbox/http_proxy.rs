@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncWriteExt, copy_bidirectional};
 use tokio::net::TcpStream;
 
-use super::http_send::{network, sending};
+use super::http_send::sending;
 use super::http_tls::secure_server;
+use super::network::{Reachable, network};
 use super::server::{Server, head_of, ok};
 use super::support::{MIB, Run, file};
 
@@ -62,7 +63,7 @@ async fn responses_through(proxy: &str, requests: Value, grants: &[&str]) -> Vec
 async fn a_proxy_gets_whole_urls_of_granted_origins() {
     let (server, lines) = proxy(None).await;
     let at = |url: &str| json!({"url": url});
-    let requests = json!([at("http://api.test/a?b"), at("http://api.test:81/"), at("http://10.0.0.1/")]);
+    let requests = json!([at("http://api.test/a?b"), at("http://api.test:81/"), at("http://other.test/")]);
     let all = responses_through(&server.http(), requests, &["http://api.test"]).await;
     assert_eq!(all[0]["body"], "through the proxy", "{all:?}");
     assert_eq!((&all[1]["error"], &all[2]["error"]), (&json!("denied"), &json!("denied")), "{all:?}");
@@ -93,6 +94,7 @@ async fn a_proxy_that_does_not_help_is_named() {
     assert_eq!(refused[0], json!({"error": "connect", "text": text}));
     let port = ReservedPort::any();
     let free = port.address();
+    let _reachable = Reachable::at(free);
     let absent = responses_through(&format!("http://{free}"), request, &["https://api.test"]).await;
     let text = format!("cannot connect to the proxy http://{free}: connection refused");
     assert_eq!(absent[0], json!({"error": "connect", "text": text}));

@@ -129,8 +129,7 @@ async fn every_hop_is_checked() {
     let (other, at_other) = redirecting(302, "").await;
     let port = other.address.port();
     for to in [
-        "http://169.254.169.254/latest/meta-data/".to_owned(),
-        "http://[::ffff:169.254.169.254]/".to_owned(),
+        format!("http://[::ffff:127.0.0.1]:{port}/"),
         other.http(),
         format!("//127.0.0.1:{port}/"),
         format!("http://localhost:{port}/"),

@@ -1,52 +1,18 @@
 //! The interface `http`: what is sent, what comes back, and how each error looks.
 
-use std::collections::HashMap;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr};
-use std::sync::{Arc, LazyLock, Mutex};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use jobq_harness::ReservedPort;
-use jobq_sandbox::{GuestOutcome, HttpGrant, NetworkOptions, PrivateHost, Resolver, Secret, SystemResolver};
+use jobq_sandbox::{GuestOutcome, HttpGrant, PrivateHost, Secret};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc::unbounded_channel;
 
+use super::network::{Reachable, resolves};
 use super::server::{Server, head_of, header, ok};
 use super::support::Run;
-
-/// The DNS answers for names that end in `.test`. Each lookup takes the next list of addresses, and the last list
-/// repeats.
-static NAMES: LazyLock<Mutex<HashMap<String, Vec<Vec<IpAddr>>>>> = LazyLock::new(Mutex::default);
-
-struct TestResolver;
-
-#[async_trait]
-impl Resolver for TestResolver {
-    async fn resolve(&self, name: &str) -> io::Result<Vec<IpAddr>> {
-        let known = {
-            let mut names = NAMES.lock().expect("not poisoned");
-            names
-                .get_mut(name)
-                .map(|responses| if responses.len() > 1 { responses.remove(0) } else { responses[0].clone() })
-        };
-        match known {
-            Some(addresses) => Ok(addresses),
-            None => SystemResolver.resolve(name).await,
-        }
-    }
-}
-
-/// Returns network options that resolve `.test` names and trust the tests' own certificate authority.
-pub(super) fn network() -> NetworkOptions {
-    NetworkOptions { resolver: Arc::new(TestResolver), proxy: None, authorities: vec![super::http_tls::authority()] }
-}
-
-pub(super) fn resolves(name: &str, responses: &[&[IpAddr]]) {
-    let responses = responses.iter().map(|addresses| addresses.to_vec()).collect();
-    NAMES.lock().expect("not poisoned").insert(name.to_owned(), responses);
-}
 
 /// A guest that sends these requests one after the other.
 pub(super) fn sending(requests: Value, grants: &[&str]) -> Run {
@@ -276,11 +242,12 @@ async fn a_broken_response_is_an_error_that_names_the_origin() {
 #[test]
 async fn without_a_connection_the_error_reports_why() {
     let port = ReservedPort::any();
+    let _reachable = Reachable::at(port.address());
     let closed = format!("http://{}", port.address());
     let text = format!("cannot connect to {closed}: connection refused");
     assert_failed(&response(json!({"url": closed}), &[&closed]).await, "connect", &text);
-    let unknown = response(json!({"url": "http://nowhere.invalid"}), &["http://*.invalid"]).await;
-    assert_failed(&unknown, "connect", "cannot resolve nowhere.invalid");
+    let unknown = response(json!({"url": "http://nowhere.test"}), &["http://*.test"]).await;
+    assert_failed(&unknown, "connect", "cannot resolve nowhere.test");
     resolves("empty.test", &[&[]]);
     let empty = response(json!({"url": "http://empty.test"}), &["http://empty.test"]).await;
     assert_failed(&empty, "connect", "cannot resolve empty.test: it has no address");

@@ -27,6 +27,7 @@ mod http_send;
 mod http_tls;
 mod load;
 mod memory;
+mod network;
 mod outcomes;
 mod output;
 mod profile;

@@ -10,6 +10,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
+use super::network::Reachable;
 use super::support::TIMEOUT;
 
 /// A test server that listens on a free port.
@@ -31,9 +32,11 @@ impl Server {
         let address = listener.local_addr().expect("an address");
         let seen = Arc::new(AtomicUsize::new(0));
         let (closed_tx, closed) = unbounded_channel();
+        let reachable = Reachable::at(address);
         tokio::spawn({
             let seen = Arc::clone(&seen);
             async move {
+                let _reachable = reachable;
                 while let Ok((stream, _)) = listener.accept().await {
                     seen.fetch_add(1, Ordering::SeqCst);
                     conduct(stream, closed_tx.clone());

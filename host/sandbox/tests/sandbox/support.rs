@@ -25,7 +25,7 @@ pub(super) const TOOLS: [&str; 2] = ["tool", "tool_p1"];
 pub(super) static SANDBOX: LazyLock<Sandbox> = LazyLock::new(|| {
     let sandbox =
         Sandbox::new(SandboxOptions { slots: 64, max_memory: 256 * MIB, ..Default::default() }).expect("a sandbox");
-    sandbox.with_network(super::http_send::network())
+    sandbox.with_network(super::network::network())
 });
 
 /// Limits that no ordinary guest reaches.

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio_rustls::TlsAcceptor;
 
-use super::http_send::resolves;
 use super::http_tls::{AUTHORITY, acceptor, issuer};
+use super::network::resolves;
 use super::server::Server;
 use super::support::{Run, TIMEOUT};
 
@@ -109,22 +109,14 @@ async fn everything_else_is_denied_with_the_line_to_add() {
     let server = plain().await;
     let port = server.address.port();
     resolves("granted.test", &[&[LOCALHOST]]);
-    resolves("metadata.test", &[&[[169, 254, 169, 254].into()]]);
     let connect = |to: String| json!({"op": "connect", "to": to});
     let named = format!("granted.test:{port}");
     for (operation, grants, error, line) in [
         (connect(format!("127.0.0.1:{port}")), vec![], "access-denied", format!("`tcp = [\"127.0.0.1:{port}\"]`")),
         (connect(format!("[::1]:{port}")), vec![], "access-denied", format!("`tcp = [\"[::1]:{port}\"]`")),
         (connect(named.clone()), vec![], "access-denied of the lookup", "`tcp = [\"granted.test:PORT\"]`".into()),
-        // These names are granted, but resolve to this machine or to a cloud's metadata address.
+        // This name is granted, but resolves to this machine.
         (connect(named.clone()), vec![named.clone()], "access-denied of the lookup", "in `private_hosts`".into()),
-        (
-            connect("metadata.test:80".into()),
-            vec!["metadata.test:80".into()],
-            "access-denied of the lookup",
-            "resolves to 169.254.169.254, a link-local or metadata address".into(),
-        ),
-        (connect("169.254.169.254:80".into()), vec![named.clone()], "access-denied", "\"169.254.169.254:80\"]`".into()),
         // A granted address with another port, and an address that isn't granted.
         (
             connect("127.0.0.1:1".into()),

@@ -9,8 +9,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc::unbounded_channel;
 use tokio_rustls::TlsAcceptor;
 
-use super::http_send::resolves;
 use super::http_tls::{AUTHORITY, acceptor, authority, issuer};
+use super::network::resolves;
 use super::server::{Server, until_closed};
 use super::support::MIB;
 use super::tcp::{LOCALHOST, echo, operating, results, secure};

@@ -371,7 +371,7 @@ async fn a_timer_can_cancel_a_read_and_a_write() {
 async fn sockets_need_their_grant_and_obey_max_transfer() {
     let server = Server::doing(|stream, _| async { _ = echo(stream).await }).await;
     let operations =
-        json!([talk(&server, 1), {"op": "lookup", "name": "example.com"}, {"op": "listen"}, {"op": "udp"}]);
+        json!([talk(&server, 1), {"op": "lookup", "name": "ungranted.test"}, {"op": "listen"}, {"op": "udp"}]);
     let denied = connecting("localhost:1", performing(operations));
     assert_eq!(results(&denied).await, ["error: AccessDenied"; 4]);
     assert_eq!(log(&denied).matches("denied").count(), 4);

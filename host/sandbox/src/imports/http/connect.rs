@@ -49,11 +49,11 @@ async fn direct(
     end: Instant,
 ) -> Result<(TcpStream, Option<IpAddr>), SendError> {
     if let Some(addresses) = origin.host.fixed_addresses() {
-        return Ok((open(&addresses, origin.port, origin, end).await?, None));
+        return Ok((open(&addresses, origin.port, origin, network, end).await?, None));
     }
     let found = permitted(&origin.host.to_string(), origin, policy, network, end).await?;
     check_not_own_api(origin, &found, policy, network)?;
-    let tcp = open(&found, origin.port, origin, end).await?;
+    let tcp = open(&found, origin.port, origin, network, end).await?;
     let address = tcp.peer_addr().ok().map(|peer| peer.ip());
     Ok((tcp, address))
 }
@@ -83,7 +83,7 @@ async fn to_proxy(
         Host::Address(address) => vec![*address],
         Host::Name(name) => interleaved(resolved(name, policy, network, end).await?),
     };
-    let mut tcp = open(&addresses, proxy.0.port, &target, end).await?;
+    let mut tcp = open(&addresses, proxy.0.port, &target, network, end).await?;
     if origin.scheme == Scheme::Https {
         let tunnelled = timeout_at(end, proxy::tunnel(&mut tcp, proxy, origin)).await;
         tunnelled.map_err(|_| SendError::connect_timeout(&target))??;
@@ -91,12 +91,16 @@ async fn to_proxy(
     Ok(tcp)
 }
 
-async fn open(addresses: &[IpAddr], port: u16, target: impl Display, end: Instant) -> Result<TcpStream, SendError> {
-    let tcp =
-        timeout_at(end, connect_to_any(addresses, port)).await.map_err(|_| SendError::connect_timeout(&target))?;
-    let tcp = tcp.map_err(|error| SendError::connect(&target, &error))?;
-    _ = tcp.set_nodelay(true);
-    Ok(tcp)
+async fn open(
+    addresses: &[IpAddr],
+    port: u16,
+    target: impl Display,
+    network: &Network,
+    end: Instant,
+) -> Result<TcpStream, SendError> {
+    let connecting = timeout_at(end, connect_to_any(addresses, port, network));
+    let tcp = connecting.await.map_err(|_| SendError::connect_timeout(&target))?;
+    tcp.map_err(|error| SendError::connect(&target, &error))
 }
 
 async fn resolved(name: &str, policy: &HttpPolicy, network: &Network, end: Instant) -> Result<Vec<IpAddr>, SendError> {
@@ -129,14 +133,14 @@ async fn permitted(
 
 /// Tries `addresses` in order, [`STAGGER`] apart, and returns the first connection that succeeds. The other tries are
 /// aborted.
-async fn connect_to_any(addresses: &[IpAddr], port: u16) -> io::Result<TcpStream> {
+async fn connect_to_any(addresses: &[IpAddr], port: u16, network: &Network) -> io::Result<TcpStream> {
     let mut waiting = addresses.iter();
     let mut tries = JoinSet::new();
     let mut last = io::Error::from(io::ErrorKind::NotFound);
     loop {
         let next = waiting.next();
         if let Some(address) = next {
-            tries.spawn(TcpStream::connect(SocketAddr::new(*address, port)));
+            tries.spawn(network.connect(SocketAddr::new(*address, port)));
         }
         let tried = tokio::select! {
             biased;

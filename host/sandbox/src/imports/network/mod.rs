@@ -1,5 +1,8 @@
-//! The network state that all attempts share: the resolver, the address policy, TLS, and the HTTP connection pool.
+//! The network state that all attempts share: the resolver, the connector, TLS, and the HTTP connection pool.
+//!
+//! Every lookup and every connection of a guest passes through [`Network`].
 
+mod connector;
 mod resolve;
 mod tls;
 mod trusted_roots;
@@ -14,6 +17,8 @@ use tokio::sync::OnceCell;
 use tokio::time::Instant;
 use tokio_rustls::client::TlsStream;
 
+pub use self::connector::Connector;
+use self::connector::SystemConnector;
 use self::resolve::Lookups;
 pub(super) use self::resolve::interleaved;
 pub use self::resolve::{Resolver, SystemResolver};
@@ -32,6 +37,8 @@ pub(super) const OWN_ADDRESS: &str = "it is the daemon's own address, which give
 pub struct NetworkOptions {
     /// The resolver for host names. Default: the system's.
     pub resolver: Arc<dyn Resolver>,
+    /// What opens connections. Default: the system's network.
+    pub connector: Arc<dyn Connector>,
     /// The proxy for HTTP requests, or `None` to connect directly. Proxy environment variables are ignored.
     pub proxy: Option<HttpProxy>,
     /// DER-encoded certificate authorities to trust in addition to the system's.
@@ -40,7 +47,12 @@ pub struct NetworkOptions {
 
 impl Default for NetworkOptions {
     fn default() -> Self {
-        Self { resolver: Arc::new(SystemResolver), proxy: None, authorities: Vec::new() }
+        Self {
+            resolver: Arc::new(SystemResolver),
+            connector: Arc::new(SystemConnector),
+            proxy: None,
+            authorities: Vec::new(),
+        }
     }
 }
 
@@ -75,6 +87,16 @@ impl Network {
     /// Resolves `name`. Waits first if `job_type` already has its maximum number of lookups in progress.
     pub(super) async fn resolve(&self, job_type: &str, name: &str) -> io::Result<Vec<IpAddr>> {
         self.lookups.resolve(Arc::clone(&self.options.resolver), job_type, name.to_owned()).await
+    }
+
+    /// Connects to `address`, which the caller has checked against the grants.
+    pub(super) fn connect(&self, address: SocketAddr) -> impl Future<Output = io::Result<TcpStream>> + use<> {
+        let connector = Arc::clone(&self.options.connector);
+        async move {
+            let tcp = connector.connect(address).await?;
+            _ = tcp.set_nodelay(true);
+            Ok(tcp)
+        }
     }
 
     /// Returns whether `address` leads to jobq's own API and the API requires no token.

@@ -4,7 +4,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 use wasmtime_wasi::p2::bindings::sockets::network::ErrorCode;
 
@@ -26,8 +25,7 @@ pub(super) async fn connect(
     open: OpenConnection,
 ) -> Result<Connection, ErrorCode> {
     let end = Instant::now() + TIMEOUT;
-    let tcp = timeout_at(end, TcpStream::connect(address)).await.map_err(|_| ErrorCode::Timeout)??;
-    _ = tcp.set_nodelay(true);
+    let tcp = timeout_at(end, shared.network.connect(address)).await.map_err(|_| ErrorCode::Timeout)??;
     if !peer.tls {
         return Ok(Connection::new(Transport::Plain(tcp), peer, shared, open));
     }

@@ -211,6 +211,15 @@ mod tests {
     }
 
     #[test]
+    fn the_metadata_address_of_a_cloud_is_denied_by_name_and_by_address() {
+        let mut policy = policy(&["metadata.example:80"]);
+        let by_name = policy.add(&host("metadata.example"), vec![ip("169.254.169.254")]).unwrap_err();
+        assert!(by_name.contains("resolves to 169.254.169.254, a link-local or metadata address"), "{by_name}");
+        let by_address = peer(&policy, "169.254.169.254:80").unwrap_err();
+        assert!(by_address.starts_with("denied a connection to 169.254.169.254:80"), "{by_address}");
+    }
+
+    #[test]
     fn localhost_leads_to_this_machine_without_a_grant_of_the_address() {
         let mut policy = policy(&["localhost:6379"]);
         assert!(peer(&policy, "127.0.0.1:6379").is_err(), "before the lookup");
