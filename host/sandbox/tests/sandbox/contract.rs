@@ -89,6 +89,7 @@ async fn the_times_and_limits_of_0_1_1_still_arrive() {
 async fn a_request_of_0_1_1_is_still_sent() {
     for form in FORMS {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+        let _reachable = super::network::Reachable::at(listener.local_addr().expect("an address"));
         let url = format!("http://{}", listener.local_addr().expect("an address"));
         let server = std::thread::spawn(move || serve_one(&listener));
         let mut run = guest("0.1.1", form, &format!("\"{url}/a?b=c\""));
@@ -121,7 +122,7 @@ fn serve_one(listener: &TcpListener) -> String {
 #[test]
 async fn a_request_of_0_1_1_that_is_not_granted_is_still_denied() {
     for form in FORMS {
-        let run = guest("0.1.1", form, "\"https://example.com\"");
+        let run = guest("0.1.1", form, "\"https://ungranted.test\"");
         assert_eq!(run.alone().await.outcome, GuestOutcome::Completed("denied".into()), "{form}");
     }
 }
