@@ -98,11 +98,6 @@ impl Host {
         }
     }
 
-    /// Whether this host is `localhost` or a loopback address.
-    pub(crate) fn is_this_machine(&self) -> bool {
-        self.is_localhost() || matches!(self, Self::Address(address) if address.is_loopback())
-    }
-
     /// Whether this host is the name `localhost`. A loopback address doesn't count.
     pub(crate) fn is_localhost(&self) -> bool {
         matches!(self, Self::Name(name) if name == "localhost")

@@ -3,14 +3,14 @@
 use std::sync::{Arc, Mutex};
 
 use jobq_harness::ReservedPort;
-use jobq_sandbox::{GuestOutcome, HttpProxy, Metering, NetworkOptions, Sandbox, SandboxOptions, Services};
+use jobq_sandbox::{GuestOutcome, HttpProxy, Metering, NetworkOptions, PrivateHost, Sandbox, SandboxOptions};
 use serde_json::{Value, json};
 use tokio::io::{AsyncWriteExt, copy_bidirectional};
 use tokio::net::TcpStream;
 
 use super::http_send::sending;
 use super::http_tls::secure_server;
-use super::network::{Reachable, network};
+use super::network::{Reachable, network, resolves};
 use super::server::{Server, head_of, ok};
 use super::support::{MIB, Run, file};
 
@@ -45,18 +45,24 @@ async fn proxy(target: Option<std::net::SocketAddr>) -> (Server, Arc<Mutex<Vec<S
     (server, lines)
 }
 
-/// The responses to requests that go through this proxy.
-async fn responses_through(proxy: &str, requests: Value, grants: &[&str]) -> Vec<Value> {
+fn sandbox_behind(proxy: &str) -> Sandbox {
     let proxy = Some(HttpProxy::parse(proxy).expect("a proxy"));
     let sandbox =
         Sandbox::new(SandboxOptions { slots: 1, max_memory: 128 * MIB, ..Default::default() }).expect("a sandbox");
-    let sandbox = sandbox.with_network(NetworkOptions { proxy, ..network() });
-    let plugin = sandbox.load(&file("http_send"), Metering::Time).expect("a guest");
-    let Run { call, limits, grants, handle, follow_ups, .. } = sending(requests, grants);
-    let services = Services::without_steps(follow_ups);
-    let report = sandbox.run(&plugin, call, &limits, &grants, handle, services).await;
+    sandbox.with_network(NetworkOptions { proxy, ..network() })
+}
+
+async fn responses_in(sandbox: &Sandbox, run: &Run) -> Vec<Value> {
+    let report = run.in_sandbox(sandbox).await;
     let GuestOutcome::Completed(result) = &report.outcome else { panic!("{report:?}") };
     serde_json::from_str(result).expect("a list")
+}
+
+/// The responses to requests that go through this proxy.
+async fn responses_through(proxy: &str, requests: Value, grants: &[&str]) -> Vec<Value> {
+    let sandbox = sandbox_behind(proxy);
+    let plugin = sandbox.load(&file("http_send"), Metering::Time).expect("a guest");
+    responses_in(&sandbox, &Run { plugin, ..sending(requests, grants) }).await
 }
 
 #[test]
@@ -106,4 +112,25 @@ async fn this_machine_is_reached_without_the_proxy() {
     let target = Server::responding(ok("direct")).await;
     let all = responses_through(&server.http(), json!([{"url": target.http()}]), &[&target.http()]).await;
     assert_eq!((&all[0]["body"], lines.lock().expect("not poisoned").len()), (&json!("direct"), 0), "{all:?}");
+}
+
+#[test]
+async fn a_private_host_is_reached_without_the_proxy() {
+    let (server, _) = proxy(None).await;
+    let target = Server::serving(|_, _| ok("direct").into_bytes()).await;
+    resolves("wiki.proxy.test", &[&[target.address.ip()]]);
+    let [wiki, any] = ["wiki.proxy.test", "*"].map(|host| format!("http://{host}:{}", target.address.port()));
+    let sandbox = sandbox_behind(&server.http());
+    let plugin = sandbox.load(&file("http_send"), Metering::Time).expect("a guest");
+
+    // Each run leaves an idle connection, which the next one must not use.
+    for (grant, private_host, expected) in [
+        (&wiki, "other.proxy.test", "through the proxy"),
+        (&wiki, "wiki.proxy.test", "direct"),
+        (&any, "wiki.proxy.test", "through the proxy"),
+    ] {
+        let mut run = Run { plugin: plugin.clone(), ..sending(json!([{ "url": wiki }]), &[grant]) };
+        run.grants.private_hosts = vec![PrivateHost::parse(private_host).unwrap()];
+        assert_eq!(responses_in(&sandbox, &run).await[0]["body"], expected, "{grant} with {private_host}");
+    }
 }

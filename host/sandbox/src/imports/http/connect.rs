@@ -27,7 +27,7 @@ pub(super) async fn connect(
     network: &Network,
     end: Instant,
 ) -> Result<Opened, SendError> {
-    let proxy = if origin.host.is_this_machine() { None } else { network.options.proxy.as_ref() };
+    let proxy = if policy.is_internal(origin) { None } else { network.options.proxy.as_ref() };
     let (tcp, address) = match proxy {
         Some(proxy) => (to_proxy(proxy, origin, policy, network, end).await?, None),
         None => direct(origin, policy, network, end).await?,

@@ -73,7 +73,8 @@ async fn await_response(
     policy: &HttpPolicy,
     network: &Network,
 ) -> Result<(Response<Incoming>, Checkout), SendError> {
-    let key = Key { job_type: Arc::clone(&policy.job_type), origin: origin.clone() };
+    let key =
+        Key { job_type: Arc::clone(&policy.job_type), origin: origin.clone(), is_internal: policy.is_internal(origin) };
     let permitted = |address| policy.permits(origin, address) && !network.is_own_api((address, origin.port).into());
     if let Some(mut checkout) = network.pool.take(&key, permitted).await {
         let copy = copy_of(&request);

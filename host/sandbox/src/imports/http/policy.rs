@@ -93,9 +93,22 @@ impl HttpPolicy {
     /// If only the `*` grant allows the name, the address must be public even if it has a grant of its own, because
     /// anyone could point such a name at that address.
     pub(super) fn permits(&self, origin: &Origin, address: IpAddr) -> bool {
-        let is_trusted =
-            self.private_hosts.iter().any(|name| name.is(&origin.host)) || self.allows(&at(origin, address));
+        let is_trusted = self.is_private_host(&origin.host) || self.allows(&at(origin, address));
         reserved(address).is_none() || (self.is_granted_by_name(origin) && is_trusted)
+    }
+
+    /// Whether the operator has granted `origin` as an internal service. Requests to it bypass the proxy, which has to
+    /// block private addresses.
+    pub(super) fn is_internal(&self, origin: &Origin) -> bool {
+        let is_private = match &origin.host {
+            Host::Address(address) => reserved(*address).is_some(),
+            name => name.is_localhost() || self.is_private_host(name),
+        };
+        is_private && self.is_granted_by_name(origin)
+    }
+
+    fn is_private_host(&self, host: &Host) -> bool {
+        self.private_hosts.iter().any(|name| name.is(host))
     }
 
     /// Whether a grant other than `*` allows `origin`.
@@ -173,4 +186,43 @@ impl HttpPolicy {
 
 fn at(origin: &Origin, address: IpAddr) -> Origin {
     Origin { host: Host::Address(address), ..origin.clone() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Kind, Limits};
+
+    fn policy(granted: &[&str]) -> HttpPolicy {
+        let http = granted.iter().map(|text| HttpGrant::parse(text).unwrap()).collect();
+        let grants = Grants { http, private_hosts: vec![PrivateHost::parse("wiki").unwrap()], ..Grants::default() };
+        let output = Output::new(Kind::Handler, &Limits::default(), grants.secrets.clone(), Arc::default());
+        HttpPolicy::new(&grants, 0, Instant::now(), "report", Arc::new(output))
+    }
+
+    fn origin(url: &str) -> Origin {
+        Origin::of(&url.parse().unwrap()).unwrap()
+    }
+
+    #[test]
+    fn a_name_may_resolve_only_to_public_addresses() {
+        let origin = origin("http://api.example");
+        for policy in [policy(&["http://*"]), policy(&["http://api.example"])] {
+            assert!(policy.permits(&origin, "8.8.8.8".parse().unwrap()));
+            for address in ["10.0.0.1", "169.254.169.254", "::ffff:169.254.169.254", "fd00:ec2::254"] {
+                assert!(!policy.permits(&origin, address.parse().unwrap()), "{address}");
+            }
+        }
+    }
+
+    #[test]
+    fn only_what_is_granted_as_private_is_internal() {
+        for url in ["http://wiki", "http://localhost", "http://10.0.0.5", "http://[fd00::5]"] {
+            assert!(policy(&[url]).is_internal(&origin(url)), "{url}");
+            assert!(!policy(&["http://*"]).is_internal(&origin(url)), "{url}");
+        }
+        for url in ["http://api.example", "http://8.8.8.8"] {
+            assert!(!policy(&[url]).is_internal(&origin(url)), "{url}");
+        }
+    }
 }

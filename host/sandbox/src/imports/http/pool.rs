@@ -33,6 +33,8 @@ const MAX_AGE: Duration = Duration::from_secs(300);
 pub(super) struct Key {
     pub(super) job_type: Arc<str>,
     pub(super) origin: Origin,
+    /// Whether the connection bypasses any proxy. A reload can change that for an origin.
+    pub(super) is_internal: bool,
 }
 
 /// The idle connections of all job types, ordered from the longest idle to the most recently used.

@@ -39,7 +39,8 @@ pub struct NetworkOptions {
     pub resolver: Arc<dyn Resolver>,
     /// What opens connections. Default: the system's network.
     pub connector: Arc<dyn Connector>,
-    /// The proxy for HTTP requests, or `None` to connect directly. Proxy environment variables are ignored.
+    /// The proxy for HTTP requests, or `None` to connect directly. Requests to private hosts and private addresses
+    /// bypass it. Proxy environment variables are ignored.
     pub proxy: Option<HttpProxy>,
     /// DER-encoded certificate authorities to trust in addition to the system's.
     pub authorities: Vec<Vec<u8>>,
