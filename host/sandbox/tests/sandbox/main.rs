@@ -23,6 +23,7 @@ mod http_pool;
 mod http_proxy;
 mod http_public;
 mod http_redirects;
+mod http_refusals;
 mod http_send;
 mod http_tls;
 mod load;

@@ -2,7 +2,9 @@
 //!
 //! A connection carries one request at a time, even over HTTP/2, so that everything it buffers belongs to one attempt.
 
+use std::future::poll_fn;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use http::header::HOST;
@@ -10,13 +12,15 @@ use http::{HeaderValue, Request, Response, Uri, Version};
 use hyper::body::Incoming;
 use hyper::client::conn::{http1, http2};
 use hyper::rt::Executor;
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use wasmtime_wasi_http::io::TokioIo;
 
 use super::backpressure::{GatedStream, ReadGate, STREAM_WINDOW};
+use super::errors::cause;
 use super::fields;
-use super::request_body::RequestBody;
+use super::lent_body::LentBody;
 use crate::grants::origin::Origin;
 
 /// The HTTP/2 flow control window of a whole connection, in bytes. A connection carries only one stream at a time, so
@@ -60,24 +64,34 @@ pub(super) struct Connection {
 }
 
 enum Sender {
-    Http1(http1::SendRequest<RequestBody>),
-    Http2(http2::SendRequest<RequestBody>),
+    Http1(http1::SendRequest<LentBody>),
+    Http2(http2::SendRequest<LentBody>),
 }
 
 pub(super) struct NoResponse {
     pub(super) error: hyper::Error,
-    /// The request, if none of it was written to the connection.
-    pub(super) unsent: Option<Request<RequestBody>>,
-    /// Whether the server sent any part of a response.
-    pub(super) received: bool,
+    pub(super) progress: Progress,
+}
+
+/// How far a request got before it failed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Progress {
+    /// The connection ended before the server could process it. It wasn't written, or the server's `GOAWAY` excludes it.
+    Unprocessed,
+    /// The server didn't process it, and said so with `REFUSED_STREAM`. The connection is still usable.
+    Refused,
+    /// The server may have processed it, but sent no part of a response.
+    Sent,
+    /// The server began to respond.
+    Answered,
 }
 
 impl Connection {
     pub(super) async fn open(opened: Opened) -> Result<Self, hyper::Error> {
         let Opened { stream, address, http2, absolute } = opened;
         let gate = ReadGate::default();
-        let tasks = Tasks(CancellationToken::new());
-        let _tasks = tasks.0.clone().drop_guard();
+        let tasks = Tasks::default();
+        let _tasks = tasks.closed.clone().drop_guard();
         let io = TokioIo::new(GatedStream { stream, gate: gate.clone() });
 
         // The result of the connection's task is ignored, because a failure reaches the guest through the response or
@@ -105,9 +119,9 @@ impl Connection {
     /// Sends a request to `origin` and waits for the head of the response.
     pub(super) async fn send(
         &mut self,
-        request: Request<RequestBody>,
+        request: Request<LentBody>,
         origin: &Origin,
-    ) -> Result<Response<Incoming>, Box<NoResponse>> {
+    ) -> Result<Response<Incoming>, NoResponse> {
         let request = self.fitted(request, origin);
         self.gate.start_request();
         let sent = match &mut self.sender {
@@ -119,18 +133,30 @@ impl Connection {
                 self.gate.drained();
                 Ok(response)
             }
-            Err(mut error) => {
-                let unsent = error.take_message();
-                // Over HTTP/2, received bytes may be control frames, so they don't show that a response has begun.
-                let received = !self.is_http2() && self.gate.has_received();
-                Err(Box::new(NoResponse { error: error.into_error(), unsent, received }))
+            Err(error) => {
+                let is_written = error.message().is_none();
+                let error = error.into_error();
+                let progress = if is_written { self.progress(&error) } else { Progress::Unprocessed };
+                Err(NoResponse { error, progress })
             }
+        }
+    }
+
+    /// Returns how far a request got that was written to the connection, and failed with `error`.
+    fn progress(&self, error: &hyper::Error) -> Progress {
+        match cause::<h2::Error>(error) {
+            // h2 fails a stream with the server's `GOAWAY` only if its id is above the last one that was processed.
+            Some(error) if error.is_remote() && error.is_go_away() => Progress::Unprocessed,
+            Some(error) if error.is_remote() && error.reason() == Some(h2::Reason::REFUSED_STREAM) => Progress::Refused,
+            // Over HTTP/2, received bytes may be control frames, so they don't show that a response has begun.
+            _ if !self.is_http2() && self.gate.has_received() => Progress::Answered,
+            _ => Progress::Sent,
         }
     }
 
     /// Rewrites the URI and `Host` header of `request` for this connection. HTTP/1.1 needs the path in the request line
     /// and the checked origin in `Host`. HTTP/2 and proxies need the absolute URL.
-    fn fitted(&self, mut request: Request<RequestBody>, origin: &Origin) -> Request<RequestBody> {
+    fn fitted(&self, mut request: Request<LentBody>, origin: &Origin) -> Request<LentBody> {
         // Unlike `as_str`, `to_string` adds the slash before a query that has no path.
         let path = request.uri().path_and_query().map_or_else(|| "/".to_owned(), ToString::to_string);
         let whole = self.is_http2() || self.absolute;
@@ -175,11 +201,22 @@ impl Connection {
 }
 
 /// Runs a connection's tasks until the connection is dropped.
-#[derive(Clone)]
-struct Tasks(CancellationToken);
+#[derive(Clone, Default)]
+struct Tasks {
+    closed: CancellationToken,
+    /// Held while a task is polled. Right after hyper 1.13 has queued a request, it fails the request with any `GOAWAY`
+    /// that has arrived. If another thread could send the request meanwhile, a processed one would look unprocessed.
+    turn: Arc<Mutex<()>>,
+}
 
 impl<F: Future<Output: Send> + Send + 'static> Executor<F> for Tasks {
     fn execute(&self, future: F) {
-        tokio::spawn(self.0.clone().run_until_cancelled_owned(future));
+        let turn = Arc::clone(&self.turn);
+        let mut future = Box::pin(future);
+        let in_turn = poll_fn(move |cx| {
+            let _turn = turn.lock();
+            future.as_mut().poll(cx)
+        });
+        tokio::spawn(self.closed.clone().run_until_cancelled_owned(in_turn));
     }
 }

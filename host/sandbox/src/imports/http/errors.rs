@@ -121,7 +121,7 @@ impl SendError {
     }
 }
 
-fn cause<T: std::error::Error + 'static>(error: &hyper::Error) -> Option<&T> {
+pub(super) fn cause<T: std::error::Error + 'static>(error: &hyper::Error) -> Option<&T> {
     error.source().and_then(|source| source.downcast_ref())
 }
 

@@ -3,15 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::{Request, Response};
+use http::{Method, Request, Response};
 use hyper::body::Incoming;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout};
 use wasmtime_wasi_http::RequestOptions;
 
 use super::connect::connect;
-use super::connection::{Connection, NoResponse};
+use super::connection::{Connection, NoResponse, Progress};
 use super::errors::SendError;
 use super::fields;
+use super::lent_body::LentBody;
 use super::policy::HttpPolicy;
 use super::pool::{Checkout, Key};
 use super::request_body::RequestBody;
@@ -27,19 +28,21 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// so that the log can name the open request.
 pub(super) const EXTRA: Duration = Duration::from_secs(1);
 
+/// The maximum number of times that one request is sent.
+const MAX_TRIES: usize = 3;
+
 struct Timeouts {
-    connected: Instant,
+    connect: Duration,
     first_byte: Duration,
     between_bytes: Duration,
 }
 
 impl Timeouts {
     fn new(options: RequestOptions, deadline: std::time::Instant) -> Self {
-        let now = Instant::now();
-        let left = deadline.saturating_duration_since(now.into_std()) + EXTRA;
+        let left = deadline.saturating_duration_since(std::time::Instant::now()) + EXTRA;
         let within = |requested: Option<Duration>| requested.unwrap_or(left).min(left);
         Self {
-            connected: now + within(options.connect_timeout.or(Some(CONNECT_TIMEOUT))),
+            connect: within(options.connect_timeout.or(Some(CONNECT_TIMEOUT))),
             first_byte: within(options.first_byte_timeout),
             between_bytes: within(options.between_bytes_timeout),
         }
@@ -64,10 +67,10 @@ pub(super) async fn exchange(
     Ok(Response::from_parts(head, body))
 }
 
-/// Sends `request` over a pooled connection if there is one, and otherwise over a new one. Returns the head of the
-/// response and the connection that carries its body.
+/// Sends `request` over a pooled connection if there is one, and otherwise over a new one. Sends it again if it fails
+/// and that is safe. Returns the head of the response and the connection that carries its body.
 async fn await_response(
-    mut request: Request<RequestBody>,
+    request: Request<RequestBody>,
     origin: &Origin,
     timeouts: &Timeouts,
     policy: &HttpPolicy,
@@ -76,61 +79,56 @@ async fn await_response(
     let key =
         Key { job_type: Arc::clone(&policy.job_type), origin: origin.clone(), is_internal: policy.is_internal(origin) };
     let permitted = |address| policy.permits(origin, address) && !network.is_own_api((address, origin.port).into());
-    if let Some(mut checkout) = network.pool.take(&key, permitted).await {
-        let copy = copy_of(&request);
-        match send_with_timeout(&mut checkout, request, origin, timeouts.first_byte).await? {
-            Ok(response) => return Ok((response, checkout)),
-            Err(no_response) => request = request_to_retry(*no_response, copy, origin)?,
+    let mut reusable = network.pool.take(&key, permitted).await;
+    let (head, mut body) = request.into_parts();
+    let mut tries = 0;
+    let mut was_refused = false;
+    loop {
+        let is_reused = reusable.is_some();
+        let mut checkout = match reusable.take() {
+            Some(checkout) => checkout,
+            None => open(&key, timeouts, policy, network).await?,
+        };
+
+        tries += 1;
+        let lent = LentBody::new(body);
+        let sending = timeout(timeouts.first_byte, checkout.send(Request::from_parts(head.clone(), lent.clone())));
+        let no_response = match sending.await.map_err(|_| SendError::silence(origin))? {
+            Ok(response) => {
+                lent.hand_over();
+                return Ok((response, checkout));
+            }
+            Err(no_response) => no_response,
+        };
+
+        let failure = || SendError::hyper(&no_response.error, origin);
+        if tries == MAX_TRIES || !is_safe_to_repeat(&head.method, &no_response, is_reused) {
+            return Err(failure());
+        }
+        body = lent.take_back().ok_or_else(failure)?;
+        // A server may refuse the first request of every connection, because it was sent before the server's settings
+        // had arrived. The same connection therefore gets one more try.
+        if no_response.progress == Progress::Refused && !was_refused {
+            was_refused = true;
+            reusable = Some(checkout);
         }
     }
-
-    let opened = connect(origin, policy, network, timeouts.connected).await?;
-    let connection = Connection::open(opened).await.map_err(|error| SendError::hyper(&error, origin))?;
-    let mut checkout = network.pool.check_out(key, connection);
-    let response = send_with_timeout(&mut checkout, request, origin, timeouts.first_byte).await?;
-    Ok((response.map_err(|no_response| SendError::hyper(&no_response.error, origin))?, checkout))
 }
 
-/// Sends `request` and waits up to `first_byte` for the head of the response. The outer error is that timeout.
-async fn send_with_timeout(
-    checkout: &mut Checkout,
-    request: Request<RequestBody>,
-    origin: &Origin,
-    first_byte: Duration,
-) -> Result<Result<Response<Incoming>, Box<NoResponse>>, SendError> {
-    timeout_at(Instant::now() + first_byte, checkout.send(request)).await.map_err(|_| SendError::silence(origin))
+/// Opens a new connection.
+async fn open(key: &Key, timeouts: &Timeouts, policy: &HttpPolicy, network: &Network) -> Result<Checkout, SendError> {
+    let opened = connect(&key.origin, policy, network, Instant::now() + timeouts.connect).await?;
+    let connection = Connection::open(opened).await.map_err(|error| SendError::hyper(&error, &key.origin))?;
+    Ok(network.pool.check_out(key.clone(), connection))
 }
 
-/// Returns a copy of `request` for a second try, or `None` if repeating the request could do harm.
-fn copy_of(request: &Request<RequestBody>) -> Option<Request<RequestBody>> {
-    if !request.method().is_idempotent() {
-        return None;
+/// Whether sending a failed request again can do no harm, and may help.
+fn is_safe_to_repeat(method: &Method, no_response: &NoResponse, is_reused: bool) -> bool {
+    match no_response.progress {
+        Progress::Unprocessed | Progress::Refused => true,
+        // A server can close an idle connection just as a request is sent on it. A user error, such as a broken request
+        // body, would happen again.
+        Progress::Sent => is_reused && method.is_idempotent() && !no_response.error.is_user(),
+        Progress::Answered => false,
     }
-    let body = request.body().try_clone()?;
-    let mut copy = Request::new(body);
-    *copy.method_mut() = request.method().clone();
-    *copy.uri_mut() = request.uri().clone();
-    *copy.headers_mut() = request.headers().clone();
-    Some(copy)
-}
-
-/// Returns the request to retry on a new connection after a pooled connection failed, or the error if a retry isn't
-/// safe. A server can close an idle connection just as a request is sent on it.
-fn request_to_retry(
-    no_response: NoResponse,
-    copy: Option<Request<RequestBody>>,
-    origin: &Origin,
-) -> Result<Request<RequestBody>, SendError> {
-    let NoResponse { error, unsent, received } = no_response;
-    if let Some(request) = unsent {
-        return Ok(request);
-    }
-    // Don't retry if hyper reports a user error, such as a broken request body, because it would happen again.
-    if !received
-        && !error.is_user()
-        && let Some(copy) = copy
-    {
-        return Ok(copy);
-    }
-    Err(SendError::hyper(&error, origin))
 }

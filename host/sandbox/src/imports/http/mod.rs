@@ -14,10 +14,12 @@ mod connection;
 mod errors;
 mod exchange;
 pub(crate) mod fields;
+mod lent_body;
 mod policy;
 pub(crate) mod pool;
 mod proxy;
 mod redirect_guard;
+mod replay;
 mod request_body;
 mod response_body;
 

@@ -13,7 +13,8 @@ use tokio::task::JoinHandle;
 
 use super::backpressure::ReadGate;
 use super::connection::{Connection, NoResponse};
-use super::request_body::{RequestBody, Upload};
+use super::lent_body::LentBody;
+use super::request_body::Upload;
 use crate::grants::origin::Origin;
 
 /// The maximum number of idle connections across all job types. Each is a file descriptor.
@@ -133,8 +134,8 @@ pub(super) struct Checkout {
 }
 
 impl Checkout {
-    pub(super) async fn send(&mut self, request: Request<RequestBody>) -> Result<Response<Incoming>, Box<NoResponse>> {
-        self.upload = request.body().upload();
+    pub(super) async fn send(&mut self, request: Request<LentBody>) -> Result<Response<Incoming>, NoResponse> {
+        self.upload = request.body().upload.clone();
         self.connection.send(request, &self.key.origin).await
     }
 

@@ -15,6 +15,7 @@ use wasmtime_wasi_http::{Error, WasiBody};
 
 use super::fields;
 use super::policy::HttpPolicy;
+use super::replay::Replay;
 
 /// The maximum size of a streamed request body, in bytes.
 const MAX_STREAMED: u64 = 256 << 20;
@@ -48,9 +49,12 @@ impl Upload {
 }
 
 enum Content {
-    /// The unsent part of a body that the guest passed in one call.
-    Whole(Bytes),
-    Streamed(Streamed),
+    /// A body that the guest passed in one call.
+    Whole {
+        all: Bytes,
+        unsent: Bytes,
+    },
+    Streamed(Box<Streamed>),
 }
 
 /// A body that the guest writes piece by piece through `wasi:http`, while the request is being sent.
@@ -62,11 +66,32 @@ struct Streamed {
     announced: Option<u64>,
     guest_returned: Pin<Box<WaitForCancellationFutureOwned>>,
     attempt_ended: CancellationToken,
+    /// Whether `body` has reported its end, after which it must not be polled.
+    has_ended: bool,
+    replay: Replay,
 }
 
 impl Streamed {
-    /// Fails if the guest can no longer finish the body, so that the server doesn't treat a partial body as complete.
+    /// Yields what an earlier try has sent, and then what the guest writes.
     fn poll_frame(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Error>>> {
+        if let Some(frame) = self.replay.next_frame() {
+            return Poll::Ready(Some(Ok(frame)));
+        }
+        if self.has_ended {
+            return Poll::Ready(None);
+        }
+        let frame = ready!(self.poll_guest(cx));
+        match &frame {
+            Some(Ok(frame)) => self.replay.record(frame),
+            // Another try would send the start of a broken body as if it were complete.
+            Some(Err(_)) => self.replay.discard(),
+            None => self.has_ended = true,
+        }
+        Poll::Ready(frame)
+    }
+
+    /// Fails if the guest can no longer finish the body, so that the server doesn't treat a partial body as complete.
+    fn poll_guest(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Error>>> {
         // Check whether the guest has returned before polling the body. In the other order, the guest could write more
         // and return in between, and a complete body would look abandoned.
         let has_returned = self.guest_returned.as_mut().poll(cx).is_ready();
@@ -96,7 +121,7 @@ impl Streamed {
 
 impl RequestBody {
     pub(super) fn whole(bytes: Bytes) -> Self {
-        Self::new(Content::Whole(bytes))
+        Self::new(Content::Whole { all: bytes.clone(), unsent: bytes })
     }
 
     /// Wraps the body of a `wasi:http` request.
@@ -104,8 +129,17 @@ impl RequestBody {
         let announced = request.headers().get(CONTENT_LENGTH).and_then(|len| len.to_str().ok()?.parse().ok());
         let guest_returned = Box::pin(policy.guest_returned.clone().cancelled_owned());
         let attempt_ended = policy.attempt_ended.clone();
-        let streamed = |body| Streamed { body, left: MAX_STREAMED, announced, guest_returned, attempt_ended };
-        request.map(|body| Self::new(Content::Streamed(streamed(body))))
+        let replay = Replay::new();
+        let streamed = |body| Streamed {
+            body,
+            left: MAX_STREAMED,
+            announced,
+            guest_returned,
+            attempt_ended,
+            has_ended: false,
+            replay,
+        };
+        request.map(|body| Self::new(Content::Streamed(Box::new(streamed(body)))))
     }
 
     fn new(content: Content) -> Self {
@@ -116,16 +150,31 @@ impl RequestBody {
 
     /// Whether no more bytes can follow. hyper stops reading a body at `content-length`, without polling for its end.
     fn is_exhausted(&self) -> bool {
-        self.is_end_stream() || matches!(self.content, Content::Streamed(Streamed { announced: Some(0), .. }))
+        match &self.content {
+            Content::Streamed(streamed) if streamed.announced == Some(0) => !streamed.replay.has_frames(),
+            _ => self.is_end_stream(),
+        }
     }
 
-    /// Returns a copy of the body for a second try, or `None` if the body is streamed and not empty. Call it before the
-    /// body is sent.
-    pub(super) fn try_clone(&self) -> Option<Self> {
-        match &self.content {
-            Content::Whole(bytes) => Some(Self::whole(bytes.clone())),
-            Content::Streamed(_) if self.is_exhausted() => Some(Self::whole(Bytes::new())),
-            Content::Streamed(_) => None,
+    /// Returns the body at its start, for another try. Returns `None` if it is streamed, and is broken or too much of it
+    /// has been sent.
+    pub(super) fn rewound(mut self) -> Option<Self> {
+        match &mut self.content {
+            Content::Whole { all, unsent } => *unsent = all.clone(),
+            Content::Streamed(streamed) => {
+                if !streamed.replay.rewind() {
+                    return None;
+                }
+            }
+        }
+        self.upload.is_complete.store(self.is_exhausted(), Ordering::Release);
+        Some(self)
+    }
+
+    /// Frees what was kept for another try.
+    pub(super) fn discard_copy(&mut self) {
+        if let Content::Streamed(streamed) = &mut self.content {
+            streamed.replay.discard();
         }
     }
 
@@ -146,9 +195,9 @@ impl Body for RequestBody {
 
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Error>>> {
         let frame = match &mut self.content {
-            Content::Whole(bytes) if bytes.is_empty() => None,
-            Content::Whole(bytes) => {
-                let chunk = bytes.split_to(bytes.len().min(CHUNK));
+            Content::Whole { unsent, .. } if unsent.is_empty() => None,
+            Content::Whole { unsent, .. } => {
+                let chunk = unsent.split_to(unsent.len().min(CHUNK));
                 Some(Ok(Frame::data(chunk)))
             }
             Content::Streamed(streamed) => ready!(streamed.poll_frame(cx)),
@@ -161,15 +210,18 @@ impl Body for RequestBody {
 
     fn is_end_stream(&self) -> bool {
         match &self.content {
-            Content::Whole(bytes) => bytes.is_empty(),
-            Content::Streamed(Streamed { body, .. }) => body.is_end_stream(),
+            Content::Whole { unsent, .. } => unsent.is_empty(),
+            Content::Streamed(streamed) => !streamed.replay.has_frames() && streamed.body.is_end_stream(),
         }
     }
 
     fn size_hint(&self) -> SizeHint {
         match &self.content {
-            Content::Whole(bytes) => SizeHint::with_exact(bytes.len() as u64),
-            Content::Streamed(Streamed { body, .. }) => body.size_hint(),
+            Content::Whole { unsent, .. } => SizeHint::with_exact(unsent.len() as u64),
+            Content::Streamed(streamed) => {
+                let unwritten = streamed.body.size_hint().exact();
+                unwritten.map(|len| SizeHint::with_exact(len + streamed.replay.queued_bytes())).unwrap_or_default()
+            }
         }
     }
 }
