@@ -33,6 +33,7 @@ mod plugin_job;
 mod plugin_scripts;
 mod plugin_steps;
 mod plugin_waits;
+mod proxy;
 mod read;
 mod read_only;
 mod released_queue;

@@ -4,6 +4,8 @@
 //! same router in this process.
 
 mod call;
+mod connector;
+mod proxy;
 mod refusal;
 mod remote;
 

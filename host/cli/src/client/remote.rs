@@ -2,30 +2,25 @@
 
 use std::cell::Cell;
 use std::error::Error;
-use std::io;
 use std::time::{Duration, Instant};
+use std::{env, io};
 
-use anyhow::Context as _;
 use http_body_util::Full;
 use hyper::body::Bytes;
-use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, LOCATION};
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, LOCATION, PROXY_AUTHORIZATION};
 use hyper::{Response, StatusCode, Uri};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::{self, Client};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use jobq_config::credentials::redact;
 use jobq_daemon::api::jobs::automatic_key;
-use tokio_rustls::rustls::crypto::ring;
-use tokio_rustls::rustls::{self, CertificateError, ClientConfig, RootCertStore};
+use tokio_rustls::rustls::{self, CertificateError};
 
 use super::call::{Call, Repetition};
+use super::connector::{Connector, connector, forwards, is_secure};
+use super::proxy::Proxy;
 use super::read_response;
 use crate::exit::{Code, Failure};
 use crate::print::output::print_stderr;
-
-/// How long a connection may take to open.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long the daemon may take to respond to a request that only reads.
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
@@ -59,7 +54,10 @@ pub(crate) struct Remote {
     pub(crate) url: String,
     source: &'static str,
     authorization: Option<HeaderValue>,
-    client: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
+    proxy: Option<Proxy>,
+    /// The credentials for a proxy that reads each request. Those for a tunnel must not reach the daemon.
+    proxy_authorization: Option<HeaderValue>,
+    client: Client<Connector, Full<Bytes>>,
     has_responded: Cell<bool>,
 }
 
@@ -74,14 +72,31 @@ struct NoResponse {
 
 impl Remote {
     pub(crate) fn new(url: &DaemonUrl, token: Option<&str>) -> anyhow::Result<Self> {
+        let daemon = parse(url)?;
+        let proxy =
+            Proxy::for_url(&daemon, |name| env::var_os(name).map(|value| value.to_string_lossy().into_owned()))?;
+        let mut proxy_authorization = None;
+        if let Some(proxy) = &proxy {
+            if token.is_some() && !is_secure(&daemon) && !proxy.is_on_this_machine() {
+                let failure = Failure::usage(format!("JOBQ_TOKEN would pass unencrypted through {proxy}"));
+                let host = daemon.host().unwrap_or_default().trim_matches(['[', ']']);
+                return Err(failure.hint(format!("use an https:// URL, or add {host} to NO_PROXY")).into());
+            }
+            if forwards(proxy, &daemon) {
+                proxy_authorization = proxy.intercept.basic_auth().cloned();
+            }
+        }
+
         let client = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
             .pool_idle_timeout(IDLE_TIMEOUT)
-            .build(connector(is_secure(url)?)?);
+            .build(connector(&daemon, proxy.clone())?);
         Ok(Self {
             url: url.text.trim_end_matches('/').to_owned(),
             source: url.source,
             authorization: token.map(bearer).transpose()?,
+            proxy,
+            proxy_authorization,
             client,
             has_responded: Cell::new(false),
         })
@@ -134,6 +149,9 @@ impl Remote {
         if let Some(authorization) = &self.authorization {
             request.headers_mut().insert(AUTHORIZATION, authorization.clone());
         }
+        if let Some(authorization) = &self.proxy_authorization {
+            request.headers_mut().insert(PROXY_AUTHORIZATION, authorization.clone());
+        }
         read_response(self.client.request(request.map(Full::from)).await?).await
     }
 
@@ -179,7 +197,10 @@ impl Remote {
 
     fn no_response(&self, reason: &str, may_have_arrived: bool) -> NoResponse {
         let failure = Failure::new(Code::Unexpected, format!("no response from a daemon at {}: {reason}", self.url));
-        let hint = format!("{} must be the address of a running daemon; `--url=` uses the local queue", self.source);
+        let hint = match &self.proxy {
+            Some(proxy) => format!("the request went to {proxy}; to bypass it, add the daemon's host to NO_PROXY"),
+            None => format!("{} must be the address of a running daemon; `--url=` uses the local queue", self.source),
+        };
         NoResponse { failure: failure.hint(hint), may_have_arrived, is_transient: true }
     }
 }
@@ -197,13 +218,11 @@ fn give_up(failure: Failure, may_have_changed: bool) -> Failure {
     Failure::new(failure.code(), format!("{failure}; the change may or may not have been made")).hint(hint)
 }
 
-/// Checks `url`, and returns whether it uses TLS.
-fn is_secure(DaemonUrl { text, source }: &DaemonUrl) -> Result<bool, Failure> {
+fn parse(DaemonUrl { text, source }: &DaemonUrl) -> Result<Uri, Failure> {
     let uri: Uri = text.parse().unwrap_or_default();
     let has_only_a_path = uri.query().is_none() && !text.contains(['@', '#']);
     match uri.scheme_str() {
-        Some("http") if has_only_a_path => Ok(false),
-        Some("https") if has_only_a_path => Ok(true),
+        Some("http" | "https") if has_only_a_path => Ok(uri),
         _ => Err(Failure::usage(format!("{source} is `{}`, but must be like https://jobs.example.com", redact(text)))),
     }
 }
@@ -222,24 +241,4 @@ fn bearer(token: &str) -> Result<HeaderValue, Failure> {
     let mut value = value.map_err(|_| Failure::usage("JOBQ_TOKEN has characters that no token has"))?;
     value.set_sensitive(true);
     Ok(value)
-}
-
-/// Returns a connector that trusts the system's certificates. A machine that only uses plain HTTP doesn't need any.
-#[expect(deprecated, reason = "ring lacks post-quantum key exchange; see docs/reference/security.md")]
-fn connector(is_secure: bool) -> anyhow::Result<HttpsConnector<HttpConnector>> {
-    let builder = HttpsConnectorBuilder::new();
-    let builder = if is_secure {
-        builder
-            .with_provider_and_native_roots(ring::default_provider())
-            .context("cannot read the system's certificates")?
-    } else {
-        let tls = ClientConfig::builder_with_provider(ring::default_provider().into())
-            .with_safe_default_protocol_versions()?;
-        builder.with_tls_config(tls.with_root_certificates(RootCertStore::empty()).with_no_client_auth())
-    };
-    let mut tcp = HttpConnector::new();
-    tcp.enforce_http(false);
-    tcp.set_nodelay(true);
-    tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
-    Ok(builder.https_or_http().enable_http1().wrap_connector(tcp))
 }

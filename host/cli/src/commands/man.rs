@@ -25,6 +25,7 @@ JOBQ_SECTION__KEY    overrides a setting, as in JOBQ_WORKER__CONCURRENCY=8
 JOBQ_LOG             the log filter, such as debug or jobq::worker=debug
 JOBQ_LOG_FORMAT      the daemon's log format: text or json
 JOBQ_PYTHON_ENGINE   the file from `jobq engine build`, if it is elsewhere
+HTTPS_PROXY          the proxy for JOBQ_URL; also HTTP_PROXY, ALL_PROXY, NO_PROXY
 XDG_CACHE_HOME       replaces ~/.cache
 XDG_STATE_HOME       replaces ~/.local/state
 NO_COLOR             disables colour if set to a non-empty value";
