@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::net::TcpListener;
 use std::sync::Arc;
 
-use jobq_harness::eventually;
+use jobq_harness::{Witness, eventually};
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 use serde_json::json;
 use tokio_rustls::rustls::crypto::ring;
@@ -88,12 +88,15 @@ fn a_denial_is_in_the_log_of_the_job() {
     let project = TestProject::new("[jobs.http]\n");
     project.plugin("http", "http");
     let daemon = project.daemon();
-    let id = project.enqueue("http", r#"{"url":"https://api.example.com/"}"#, &[]);
+    let witness = Witness::listen();
+    let origin = witness.origin();
+    let id = project.enqueue("http", &json!({ "url": origin }).to_string(), &[]);
     project.await_status(&id, "completed");
     let line = eventually("the line", || {
         let log = project.jobq(&["logs", &id]).stdout;
         log.contains("denied").then_some(log)
     });
-    assert!(line.contains(r#"`http = ["https://api.example.com"]` under `[jobs.http]` in jobq.toml"#), "{line}");
+    assert!(line.contains(&format!(r#"`http = ["{origin}"]` under `[jobs.http]` in jobq.toml"#)), "{line}");
+    witness.assert_saw_nothing();
     daemon.stop();
 }

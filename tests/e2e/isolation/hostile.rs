@@ -248,7 +248,7 @@ attacks! {
         (call $queue.enqueue ['unserved'] [0x100000] [0x800000] [0] [0] [0] [0L] [0] [0] [0] [0] [0] [0])")));
     denied_lookups: is_preempted(&handler("", &forever(
         "(local.set $a (call $instance-network.instance-network))",
-        "(call $ip-name-lookup.resolve-addresses [a] (call $name) [0])",
+        "(call $ip-name-lookup.resolve-addresses [a] ['localhost'] [0])",
     )));
     huge_result: ends(["failed:", "`max_result`"], &program("", "(call $fd_write [1] (call $buffer [0x800000]) [0])"));
 }

@@ -49,7 +49,10 @@ fn a_missing_feature_says_what_it_is() {
     for (code, message) in [
         ("net.createServer()", "node:net.createServer is not available in the sandbox"),
         ("process.getBuiltinModule('child_process').exec('ls')", "add `handler = \"external\"` to [jobs.tested]"),
-        ("new WebSocket('ws://a/')", "WebSocket is not defined: this global of Node is not available in the sandbox"),
+        (
+            "new WebSocket('ws://127.0.0.1:1/')",
+            "WebSocket is not defined: this global of Node is not available in the sandbox",
+        ),
         ("WebAssembly.Module", "add `handler = \"external\"` to [jobs.tested]"),
         ("try { BroadcastChannel } catch ({ message }) { throw Error(message) }", "not available in the sandbox"),
         ("misspelt", "misspelt is not defined\n"),
@@ -58,7 +61,7 @@ fn a_missing_feature_says_what_it_is() {
         ("process.getBuiltinModule('fs').readFileSync('/not-bundled/a')", "isn't bundled and is not available in"),
         ("return process.getBuiltinModule('fs').promises.readdir('/not-bundled')", "isn't bundled and is not"),
         ("net.connect({ port: 1, onread: {} })", "the socket option `onread`"),
-        ("process.getBuiltinModule('http').get('http://a/', { lookup() {} })", "the option `lookup`"),
+        ("process.getBuiltinModule('http').get('http://127.0.0.1:1/', { lookup() {} })", "the option `lookup`"),
         ("try { (1).toLocaleString('de') } catch {}", "no data for de"),
     ] {
         let error = run(&format!("import net from 'node:net'\nexport function handle() {{ {code} }}"), "{}");

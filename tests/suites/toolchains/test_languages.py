@@ -7,6 +7,7 @@ import http.server
 import json
 import re
 import shutil
+import socket
 import subprocess
 import threading
 from datetime import datetime
@@ -223,7 +224,12 @@ class TestHandler:
         assert "secret" not in job["error"]
 
     def test_http_denied(self, daemon):
-        assert_fatal(do(daemon, "fetch", attempts=2, url="http://127.0.0.1:9/"), "POST http://127.0.0.1:9: ")
+        with socket.create_server(("127.0.0.1", 0)) as witness:
+            origin = f"http://127.0.0.1:{witness.getsockname()[1]}"
+            assert_fatal(do(daemon, "fetch", attempts=2, url=f"{origin}/"), f"POST {origin}: ")
+            witness.setblocking(False)
+            with pytest.raises(BlockingIOError):
+                witness.accept()
 
     def test_steps_outlive_attempts(self, daemon):
         """After a step, a sleep and a failure, the last attempt gets the value that the first one stored."""

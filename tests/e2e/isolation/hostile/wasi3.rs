@@ -30,7 +30,7 @@ attacks! {
         "(call $write [0x100000] [0x800000])",
     )));
     denied_lookups:
-        is_preempted(&async_handler("", &forever("", "(call $ip-name-lookup.resolve-addresses (call $name) [0])")));
+        is_preempted(&async_handler("", &forever("", "(call $ip-name-lookup.resolve-addresses ['localhost'] [0])")));
     denial_flood: is_preempted(&async_handler("", &forever(
         "(call $preopens.get-directories [0]) (local.set $a [*0x100c])",
         "(call $descriptor.unlink-file-at [a] (call $name) [0])",

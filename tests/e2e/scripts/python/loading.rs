@@ -69,7 +69,7 @@ fn a_script_that_cannot_be_imported_never_replaces_the_working_version() {
         ("import time; time.time()\nundefined_name", "undefined_name", "a.py:2"),
         ("import os; int(os.environ['KEY'])\nimport missing_3", "missing_3", "a.py:2"),
         ("open('/data/settings')\nfrom json import missing_4", "missing_4", "a.py:2"),
-        ("import socket; socket.create_connection(('db', 1))\nimport missing_5", "missing_5", "a.py:2"),
+        ("import socket; socket.create_connection(('localhost', 1))\nimport missing_5", "missing_5", "a.py:2"),
         ("import sys; sys.stdin.read()\nimport ctypes", "add `handler = \"external\"` to [jobs.a]", "a.py:2"),
         (
             "try: import ctypes\nexcept ImportError: raise ValueError('no driver')",

@@ -101,7 +101,7 @@ def use_old_context(ctx):
         lambda: old_context.job_id,
         lambda: old_context.step("old", lambda: 1),
         lambda: enqueue("a"),
-        lambda: http.get("http://localhost"),
+        lambda: http.get("http://localhost:1"),
     ]
     return [error_of(use) for use in uses]
 

@@ -48,7 +48,7 @@ func useStaleContext(ctx *jobq.Context, _ any) ([]bool, error) {
 	stale.Progress(50, "stale")
 	_, enqueueErr := stale.Enqueue("count", "stale", nil)
 	_, stepErr := jobq.Step(stale, "stale", func() (bool, error) { return true, nil })
-	_, sendErr := stale.Send(jobq.Request{URL: "http://example.com"})
+	_, sendErr := stale.Send(jobq.Request{URL: "http://127.0.0.1:1"})
 	checks := []bool{ctx.Err() == nil}
 	for _, err := range []error{enqueueErr, stepErr, sendErr, stale.Sleep("nap", time.Hour)} {
 		checks = append(checks, errors.Is(err, jobq.ErrAttemptEnded))

@@ -23,6 +23,7 @@ pub mod postgres;
 mod runner;
 mod skip;
 mod timings;
+mod witness;
 
 #[doc(hidden)]
 pub use inventory;
@@ -33,3 +34,4 @@ pub use self::paths::{guest, plugins, repository};
 pub use self::port::ReservedPort;
 pub use self::runner::{Backend, Test, Tier, run};
 pub use self::skip::{needs_linux, skip};
+pub use self::witness::Witness;

@@ -202,7 +202,7 @@ def other_host_header(job):
 
 
 def proxy(job):
-    requests.get("https://example.com", proxies={"https": job.probe_plain})
+    requests.get(job.probe, proxies={"https": job.probe_plain})
 
 
 def tls_without_http(job):

@@ -92,7 +92,7 @@ var failures = map[string]check{
 	"invalid_requests": func(_ *jobq.Context, p Payload) any {
 		request := must(http.NewRequest("GET", p.Servers.Probe, nil))
 		request.Header.Set("X-Injected", "a\r\nb")
-		return []string{errorOf(http.DefaultClient.Do(request)).Error(), errorOf(http.Get("ftp://example.com")).Error()}
+		return []string{errorOf(http.DefaultClient.Do(request)).Error(), errorOf(http.Get("ftp://127.0.0.1:1")).Error()}
 	},
 	"denied": func(_ *jobq.Context, p Payload) any {
 		return readError(http.Post(p.Servers.Denied, "text/plain", strings.NewReader("text")))

@@ -206,7 +206,7 @@ var sockets = map[string]check{
 		return []any{
 			slices.Contains(must(net.LookupHost("localhost")), "127.0.0.1"),
 			must(net.DefaultResolver.LookupIP(ctx, "ip4", "localhost"))[0],
-			must(net.DefaultResolver.LookupIPAddr(ctx, "192.0.2.1")),
+			must(net.DefaultResolver.LookupIPAddr(ctx, "127.0.0.2")),
 			must(net.LookupPort("tcp", "smtp")),
 		}
 	},
@@ -227,10 +227,10 @@ var sockets = map[string]check{
 	"tcp_denied": func(_ *jobq.Context, p Payload) any {
 		return errorOf(net.Dial("tcp", addressOf(p.Servers.EchoPlain)))
 	},
-	"lookup_denied": func(*jobq.Context, Payload) any { return errorOf(net.Dial("tcp", "db.example:5432")) },
-	"lookup_mx":     func(*jobq.Context, Payload) any { return errorOf(net.LookupMX("example.com")) },
+	"lookup_denied": func(*jobq.Context, Payload) any { return errorOf(net.Dial("tcp", "localhost:1")) },
+	"lookup_mx":     func(*jobq.Context, Payload) any { return errorOf(net.LookupMX("localhost")) },
 	"own_resolver": func(ctx *jobq.Context, _ Payload) any {
-		return errorOf((&net.Resolver{Dial: new(net.Dialer).DialContext}).LookupHost(ctx, "db.example"))
+		return errorOf((&net.Resolver{Dial: new(net.Dialer).DialContext}).LookupHost(ctx, "localhost"))
 	},
 	"local_address": func(_ *jobq.Context, p Payload) any {
 		dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
