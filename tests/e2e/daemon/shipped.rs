@@ -73,13 +73,16 @@ fn a_photograph_becomes_a_thumbnail() {
 fn a_webhook_without_a_grant_dies_and_names_the_grant() {
     let project = project();
     let daemon = project.daemon();
-    let payload = r#"{"url": "https://hooks.example.org/orders?key=hunter2", "body": {"order": 17}}"#;
-    let output = project.jobq(&["enqueue", "webhook", payload, "--wait=5m"]);
+    let witness = jobq_harness::Witness::listen();
+    let origin = witness.origin();
+    let payload = format!(r#"{{"url": "{origin}/orders?key=hunter2", "body": {{"order": 17}}}}"#);
+    let output = project.jobq(&["enqueue", "webhook", &payload, "--wait=5m"]);
     assert_eq!(output.code, 100, "{output:?}");
-    for part in ["POST https://hooks.example.org", "http = [\"https://hooks.example.org\"]", "[jobs.webhook]"] {
+    for part in [&format!("POST {origin}"), &format!("http = [\"{origin}\"]"), "[jobs.webhook]"] {
         assert!(output.stderr.contains(part), "{part}: {output:?}");
     }
     assert!(!output.stderr.contains("hunter2"), "{output:?}");
+    witness.assert_saw_nothing();
     daemon.stop();
 }
 
@@ -104,7 +107,7 @@ fn an_unknown_field_is_fatal() {
         ("process_csv", r#""path": "sales.csv", "format": "monthly", "#),
         ("generate_report", r#""path": "sales.csv", "#),
         ("thumbnail", r#""input": "sunset.jpg", "#),
-        ("webhook", r#""url": "https://hooks.example.org", "body": 1, "#),
+        ("webhook", r#""url": "http://127.0.0.1:1", "body": 1, "#),
     ] {
         assert_fatal(&project, job_type, &format!("{{{fields}{extra}}}"), "unknown field `customer`");
     }
