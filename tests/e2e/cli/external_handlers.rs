@@ -35,7 +35,7 @@ fn application(settings: &str) -> TestProject {
     fs::create_dir_all(project.path("node_modules/.bin")).unwrap();
     fs::write(project.path("package.json"), "{}").unwrap();
     fs::write(project.path("jobs/report.js"), "one").unwrap();
-    fs::write(project.path(".env"), "LOCAL_DATABASE=pa$$word 1\nJOBQ_URL=https://production.example.com\n").unwrap();
+    fs::write(project.path(".env"), "LOCAL_DATABASE=pa$$word 1\nJOBQ_URL=https://127.0.0.1:1\n").unwrap();
     let worker = project.path("node_modules/.bin/jobq-sdk");
     fs::write(&worker, WORKER).unwrap();
     fs::set_permissions(&worker, fs::Permissions::from_mode(0o755)).unwrap();
@@ -59,7 +59,7 @@ fn dev_gives_the_worker_its_own_daemon_and_restarts_it_when_its_variables_change
     for (flag, file) in [("--config", "jobq.toml"), ("--env-file", ".env")] {
         assert!(started.contains(&format!("{flag} {}", project.path(file).display())), "{started}");
     }
-    dev.await_any_line("other commands act on https://production.example.com");
+    dev.await_any_line("other commands act on https://127.0.0.1:1");
     assert!(started.ends_with(" -- report"), "{started}");
 
     project.configure(&SETTINGS.replace("hello", "hola"));

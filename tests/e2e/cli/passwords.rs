@@ -17,17 +17,17 @@ const SPELLINGS: [&str; 17] = [
     "postgres://u:hunter2",
     "postgres://u%3Ahunter2%40127.0.0.1:1/db",
     "postgres://127.0.0.1:1/db%3Fpassword%3Dhunter2",
-    "postgres%3A%2F%2Fu%3Ahunter2%40h%2Fdb",
-    "postgresql+psycopg://u:hunter2@h/db",
-    " POSTGRES://u:hunter2@h/db",
-    "postgres:u:hunter2@h",
-    "jdbc:postgresql://h/db?password=hunter2",
-    "mysql://u:hunter2@h/db",
-    "http://u:hunter2@h:3128",
-    "u:hunter2@h",
-    "host=h password=hunter2",
+    "postgres%3A%2F%2Fu%3Ahunter2%40127.0.0.1%3A1%2Fdb",
+    "postgresql+psycopg://u:hunter2@127.0.0.1:1/db",
+    " POSTGRES://u:hunter2@127.0.0.1:1/db",
+    "postgres:u:hunter2@127.0.0.1:1",
+    "jdbc:postgresql://127.0.0.1:1/db?password=hunter2",
+    "mysql://u:hunter2@127.0.0.1:1/db",
+    "http://u:hunter2@127.0.0.1:1",
+    "u:hunter2@127.0.0.1:1",
+    "host=127.0.0.1 port=1 password=hunter2",
     "host=/run/db password = 'a hunter2'",
-    "Server=h;Pwd=hunter2",
+    "Server=127.0.0.1;Port=1;Pwd=hunter2",
 ];
 
 fn fails_without_the_password(command: &mut Command) -> String {
@@ -44,13 +44,16 @@ fn commands_neither_print_a_connection_string_nor_create_a_file_for_it() {
     let enqueue = || project.command(&["enqueue", "echo", "1", "--force"]);
     for text in SPELLINGS {
         fails_without_the_password(enqueue().env("JOBQ_QUEUE__DATABASE", text).env("JOBQ_LOG", "trace"));
-        for args in
-            [&["move", "--to"][..], &["move", "--to", "postgres://h", "--from"], &["move"], &["list", "--config"]]
-        {
+        for args in [
+            &["move", "--to"][..],
+            &["move", "--to", "postgres://127.0.0.1:1", "--from"],
+            &["move"],
+            &["list", "--config"],
+        ] {
             fails_without_the_password(project.command(args).arg(text));
         }
     }
-    for text in ["host=h dbname=app", "sqlite:jobq.db"] {
+    for text in ["host=127.0.0.1 port=1 dbname=app", "sqlite:jobq.db"] {
         fails_without_the_password(enqueue().env("JOBQ_QUEUE__DATABASE", text));
     }
     fails_without_the_password(enqueue().env("JOBQ_QUEUE__DATABASE__PASSWORD", "hunter2"));
