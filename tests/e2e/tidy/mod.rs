@@ -3,6 +3,7 @@
 mod clocks;
 mod cycles;
 mod layers;
+mod network;
 mod style;
 mod workspace;
 
