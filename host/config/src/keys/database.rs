@@ -1,6 +1,7 @@
 //! `queue.database`: a SQLite file or a PostgreSQL server.
 
 use crate::source::variables::Variables;
+use std::cell::OnceCell;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
@@ -48,8 +49,16 @@ pub(crate) fn database<'k>(base: &'k Path, variables: &'k Variables) -> Kind<'k,
         let text = findings.take(setting.text(EXPECTED))?;
         let (what, help) = match text {
             _ if text.starts_with("postgres://") || text.starts_with("postgresql://") => {
-                let variable = |name: &str| Some(variables.get(name).ok()??.to_string_lossy().into_owned());
+                let unusable = OnceCell::new();
+                let variable = |name: &str| {
+                    let value = variables.get(name).map_err(|error| unusable.set(error)).ok()??;
+                    Some(value.to_string_lossy().into_owned())
+                };
                 let url = PostgresUrl::with_environment(text, variable).map(Database::Postgres);
+                if let Some(error) = unusable.get() {
+                    findings.problems.push(setting.problem(&format!("cannot be used: {error}"), "this URL"));
+                    return None;
+                }
                 return findings
                     .take(url.map_err(|error| setting.problem(&format!("cannot be used: {error}"), "this URL")));
             }
