@@ -3,7 +3,7 @@
 //! The cipher is ChaCha20-Poly1305 (RFC 8439), with a random nonce in front of the ciphertext. The job type is
 //! authenticated too, so that secrets which are copied to another type's row can't be decrypted.
 
-use jobq_config::Variables;
+use jobq_config::{VariableError, Variables};
 use std::ffi::OsString;
 
 use jobq_config::Settings;
@@ -16,10 +16,16 @@ use super::error::DeployError;
 
 /// The error for an invalid `JOBQ_SECRET_KEY`. It doesn't quote the value.
 #[derive(Debug, Error)]
-#[error(
-    "JOBQ_SECRET_KEY must be 64 hex digits, or several such keys separated by commas; `openssl rand -hex 32` prints one"
-)]
-pub struct SecretKeyError;
+pub enum SecretKeyError {
+    /// The value isn't a list of keys.
+    #[error(
+        "JOBQ_SECRET_KEY must be 64 hex digits, or several such keys separated by commas; `openssl rand -hex 32` prints one"
+    )]
+    Invalid,
+    /// Its line in the env file is invalid.
+    #[error(transparent)]
+    Variable(#[from] VariableError),
+}
 
 /// The daemon's keys. The first one encrypts, and any of them decrypts, so that a key can be replaced.
 pub struct SecretKeys(Vec<LessSafeKey>);
@@ -31,15 +37,17 @@ impl SecretKeys {
     ///
     /// Fails if the variable holds anything else.
     pub fn of(variables: &Variables) -> Result<Self, SecretKeyError> {
-        Self::parse(variables.get("JOBQ_SECRET_KEY").map_err(|_| SecretKeyError)?.unwrap_or_default())
+        Self::parse(variables.get("JOBQ_SECRET_KEY")?.unwrap_or_default())
     }
 
     fn parse(value: OsString) -> Result<Self, SecretKeyError> {
-        let text = value.into_string().map_err(|_| SecretKeyError)?;
+        let text = value.into_string().map_err(|_| SecretKeyError::Invalid)?;
         let mut keys = Vec::new();
         for digits in text.split_terminator(',') {
-            let bytes = hex::decode(digits.trim()).map_err(|_| SecretKeyError)?;
-            keys.push(LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, &bytes).map_err(|_| SecretKeyError)?));
+            let bytes = hex::decode(digits.trim()).map_err(|_| SecretKeyError::Invalid)?;
+            keys.push(LessSafeKey::new(
+                UnboundKey::new(&CHACHA20_POLY1305, &bytes).map_err(|_| SecretKeyError::Invalid)?,
+            ));
         }
         Ok(Self(keys))
     }
