@@ -212,8 +212,13 @@ pub fn main(embedded: Embedded) -> ExitCode {
     let context = Context::new(cli.global);
     // A command that needs the env file reports its problems.
     let variables = context.variables().unwrap_or_else(|_| Variables::of_process());
-    engine::locate(embedded.python_engine, &variables);
-    let ran = start_log(&cli.command, &variables).and_then(|()| dispatch(cli.command, &context, listening));
+    let ran = start_log(&cli.command, &variables).and_then(|()| {
+        if let Some(error) = variables.unreadable() {
+            tracing::warn!("{error}; continuing without them, as with `--env-file=`");
+        }
+        engine::locate(embedded.python_engine, &variables)?;
+        dispatch(cli.command, &context, listening)
+    });
     let code = ran.unwrap_or_else(|error| exit::report(&error));
     context.close();
     log::finish();

@@ -1,10 +1,10 @@
 //! The settings, queue and runtime that commands share.
 
-use jobq_config::{EnvFile, Needs, UserDirs, Variables};
+use jobq_config::{EnvFile, EnvFileError, Needs, UserDirs, Variables};
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -78,6 +78,8 @@ pub(crate) enum Access {
 #[derive(Clone)]
 pub(crate) struct Context {
     global: Global,
+    /// The variables as they were first read. If they came from a pipe, nothing is left to read again.
+    first_variables: Arc<OnceLock<Result<Variables, EnvFileError>>>,
     /// The most recently opened store, which [`Context::close`] closes. Earlier stores must be dropped: `jobq cleanup`
     /// reopens the store to free disk space, and the space of a deleted write-ahead log isn't freed while an earlier
     /// store still has that file open.
@@ -86,7 +88,7 @@ pub(crate) struct Context {
 
 impl Context {
     pub(crate) fn new(global: Global) -> Self {
-        Self { global, to_close: Arc::default() }
+        Self { global, first_variables: Arc::default(), to_close: Arc::default() }
     }
 
     pub(crate) const fn flags(&self) -> &Global {
@@ -100,23 +102,34 @@ impl Context {
 
     /// Returns the variables of the process and of the env file, as it is now.
     pub(crate) fn variables(&self) -> Result<Variables, ConfigError> {
-        let of_process = Variables::of_process();
-        let file = match &self.global.env_file {
-            Some(path) if path.is_empty() => EnvFile::None,
-            Some(path) => EnvFile::Named(path.into()),
-            None => EnvFile::Default(self.location(&of_process).path().with_file_name(".env")),
-        };
-        Ok(of_process.with_file(file)?)
+        match self.first_variables.get() {
+            Some(first) => Ok(first.clone()?.reread()?),
+            None => Ok(self.first_variables.get_or_init(|| self.read_variables()).clone()?),
+        }
     }
 
-    fn location(&self, variables: &Variables) -> Location {
-        Location::choose(self.global.config.clone(), variables.get("JOBQ_CONFIG").unwrap_or_default())
+    fn read_variables(&self) -> Result<Variables, EnvFileError> {
+        let file = match &self.global.env_file {
+            Some(path) if path.is_empty() => EnvFile::None,
+            Some(path) => EnvFile::named(path.into()),
+            None => {
+                let location = Location::choose(self.global.config.clone(), std::env::var_os("JOBQ_CONFIG"));
+                EnvFile::Default(location.path().with_file_name(".env"))
+            }
+        };
+        Variables::of_process().with_file(file)
+    }
+
+    fn location(&self, variables: &Variables) -> Result<Location, ConfigError> {
+        let variable = if self.global.config.is_some() { Ok(None) } else { variables.get("JOBQ_CONFIG") };
+        let variable = variable.map_err(|error| ConfigError::new(vec![Problem::new(error.to_string())]))?;
+        Ok(Location::choose(self.global.config.clone(), variable))
     }
 
     /// Returns where the settings are, and what else they depend on.
     pub(crate) fn sources(&self, needs: Needs) -> Result<(Location, Environment), ConfigError> {
         let variables = self.variables()?;
-        let location = self.location(&variables);
+        let location = self.location(&variables)?;
         let environment = Environment::new(variables).with_needs(needs).with_user_dirs(UserDirs::of_process());
         Ok((location, environment.with_memory_limit(sys::cgroup_memory_limit())))
     }
@@ -192,8 +205,8 @@ impl Context {
         }
         let variables = self.variables()?;
         let url = text_of(&variables, "JOBQ_URL")?;
-        if let EnvFile::Named(file) = variables.file()
-            && let Ok(Some(in_file)) = variables.in_file("JOBQ_URL")
+        if let EnvFile::Named(file) | EnvFile::Stream(file) = variables.file()
+            && let Some(in_file) = variables.in_file("JOBQ_URL").map_err(|error| Failure::usage(error.to_string()))?
             && in_file.trim() != url.as_deref().unwrap_or_default()
         {
             let message = format!("JOBQ_URL has one value in the environment, and another in `{}`", file.display());

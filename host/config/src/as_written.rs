@@ -12,6 +12,7 @@ use serde_json::{Value as Json, json};
 use super::keys::shared_grants::SharedGrants;
 use super::problem::Findings;
 use super::settings::Settings;
+use super::source::location::Location;
 use super::source::span::{Origin, Source};
 use super::source::tree::{self, Shape, Table, Value};
 
@@ -24,8 +25,11 @@ impl Settings {
     ///
     /// Fails if the file can no longer be read or parsed.
     pub fn as_written(&self) -> io::Result<Json> {
-        let text = self.file.as_ref().map(std::fs::read_to_string).transpose()?.unwrap_or_default();
-        let source = Source::new(Origin::File, "", text.trim_start_matches('\u{feff}').to_owned());
+        let text = match &self.file {
+            Some(file) => Location::read_file(file)?.into_text()?,
+            None => String::new(),
+        };
+        let source = Source::new(Origin::File, "", text);
         let mut root = tree::parse(&source).map_err(|_| io::Error::other("it is no longer valid TOML"))?;
         expansion::expand(&mut root, &DECLARED, &Environment::new(self.variables.clone()));
         let mut written = object_of(&root);

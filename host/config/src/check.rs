@@ -45,7 +45,7 @@ pub fn check_valid_parts(
     base: &Path,
     environment: &Environment,
 ) -> Result<(Settings, Vec<Problem>), ConfigError> {
-    let source = Source::new(Origin::File, name, text.strip_prefix('\u{feff}').unwrap_or(text).to_owned());
+    let source = Source::new(Origin::File, name, text.to_owned());
     let mut root = tree::parse(&source).map_err(ConfigError::new)?;
     let declared = DECLARED.as_slice();
     let mut findings = Findings::default();

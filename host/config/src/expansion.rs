@@ -12,10 +12,13 @@ use crate::section::subtable_path;
 use crate::source::environment::{Environment, Needs};
 use crate::source::span::{Origin, Span};
 use crate::source::tree::{Shape, Table, Value};
-use crate::source::variables::{VariableError, Variables};
+use crate::source::variables::{ExpansionBudget, VariableError};
 
 /// The keys that have placeholders of their own.
 const NOT_EXPANDED: [&str; 2] = ["args", "stdin"];
+
+/// Expands one string.
+type ExpandText<'a> = dyn FnMut(&str) -> Result<String, VariableError> + 'a;
 
 /// A key of a table such as `[queue]` or `[jobs.NAME]`.
 #[derive(Clone)]
@@ -36,16 +39,18 @@ struct Failure {
 /// Expands `root`, and returns a problem for each failure in a setting that the command needs. Every setting that fails
 /// is removed, except for `env`, so that it causes no further problems.
 pub(crate) fn expand(root: &mut Table, declared: &[DeclaredTable], environment: &Environment) -> Vec<Problem> {
+    let mut budget = ExpansionBudget::default();
+    let mut expand_text = |text: &str| environment.variables.expand(text, &mut budget);
     let mut failures = Vec::new();
     for section in declared {
         let Some(table) = root.table_mut(section.name) else { continue };
         if !section.has_names() {
-            failures.extend(expand_table(table, section, None, &environment.variables));
+            failures.extend(expand_table(table, section, None, &mut expand_text));
             continue;
         }
         for entry in &mut table.entries {
             if let Shape::Table(table) = &mut entry.value.shape {
-                failures.extend(expand_table(table, section, Some(&entry.key), &environment.variables));
+                failures.extend(expand_table(table, section, Some(&entry.key), &mut expand_text));
             }
         }
     }
@@ -58,34 +63,42 @@ pub(crate) fn expand(root: &mut Table, declared: &[DeclaredTable], environment: 
     problems
 }
 
-fn expand_table(table: &mut Table, section: &DeclaredTable, name: Option<&str>, variables: &Variables) -> Vec<Failure> {
+fn expand_table(
+    table: &mut Table,
+    section: &DeclaredTable,
+    name: Option<&str>,
+    expand_text: &mut ExpandText<'_>,
+) -> Vec<Failure> {
     let mut failures = Vec::new();
     for entry in table.entries.iter_mut().filter(|entry| !NOT_EXPANDED.contains(&entry.key.as_str())) {
         let Some(declared) = section.keys.iter().find(|key| key.name == entry.key) else { continue };
         let key = Key { section: section.name, table: name.map(str::to_owned), name: entry.key.clone() };
-        expand_value(&mut entry.value, &declared.schema, variables, &mut |span, error| {
+        expand_value(&mut entry.value, &declared.schema, expand_text, &mut |span, error| {
             failures.push(Failure { key: key.clone(), span: span.clone(), error });
         });
     }
     failures
 }
 
-fn expand_value(value: &mut Value, schema: &Json, variables: &Variables, fail: &mut dyn FnMut(&Span, VariableError)) {
+fn expand_value(
+    value: &mut Value,
+    schema: &Json,
+    expand_text: &mut ExpandText<'_>,
+    fail: &mut dyn FnMut(&Span, VariableError),
+) {
     match &mut value.shape {
-        Shape::Text(text) if value.span.origin() == Origin::File && text.contains("${") => {
-            match variables.expand(text) {
-                Ok(expanded) => value.shape = shape_of(expanded, schema),
-                Err(error) => fail(&value.span, error),
-            }
-        }
+        Shape::Text(text) if value.span.origin() == Origin::File && text.contains("${") => match expand_text(text) {
+            Ok(expanded) => value.shape = shape_of(expanded, schema),
+            Err(error) => fail(&value.span, error),
+        },
         Shape::List(items) => {
             for item in items {
-                expand_value(item, &schema["items"], variables, fail);
+                expand_value(item, &schema["items"], expand_text, fail);
             }
         }
         Shape::Table(table) => {
             for entry in &mut table.entries {
-                expand_value(&mut entry.value, &schema["properties"][&entry.key], variables, fail);
+                expand_value(&mut entry.value, &schema["properties"][&entry.key], expand_text, fail);
             }
         }
         _ => {}
@@ -198,6 +211,10 @@ impl Failure {
             problem = problem.with_help(format!(
                 "set it in the environment, in .env or with `--env-file`, or write ${{{variable}:-default}}"
             ));
+        }
+        if let VariableError::Unreadable(_) = &self.error {
+            problem =
+                problem.with_help("set the variable, make the file readable, or use `--env-file=` to read no file");
         }
         match (*section, table, needs) {
             ("queue", ..) | (_, _, Needs::Server | Needs::Handler(_)) => problem.with_scope(Scope::Queue),

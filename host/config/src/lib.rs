@@ -43,9 +43,10 @@ pub use self::schema::{keys, schema};
 pub use self::settings::{Queue, Settings};
 pub use self::source::environment::{Environment, Needs};
 pub use self::source::location::Location;
+pub use self::source::text_file::TextFile;
 pub use self::source::user_dirs::UserDirs;
 pub use self::source::variables::is_variable;
-pub use self::source::variables::{EnvFile, EnvFileError, VariableError, Variables};
+pub use self::source::variables::{EnvFile, EnvFileError, ExpansionBudget, VariableError, Variables};
 pub use self::source::written::Written;
 
 /// Loads and validates the settings. Environment variables override the file, which overrides the defaults. Each

@@ -1,11 +1,12 @@
 //! One jobq.toml for several environments: `${NAME}`, `.env` and `--env-file`.
 
 use std::fs;
+use std::process::Command;
 
 use serde_json::json;
 
 use crate::deployments::support::{returning, start, with};
-use crate::project::{CommandOutput, TestProject};
+use crate::project::{CommandOutput, JOBQ, STARTED, TestProject};
 use crate::scripts::compile_engine;
 
 const GREET: &str = "export const handle = () => `${process.env.GREETING} ${process.env.KEY.length}`";
@@ -101,4 +102,62 @@ fn no_grant_may_reach_an_env_file() {
     std::os::unix::fs::symlink("data/future.env", project.path(".env")).unwrap();
     is_refused(&["check"]);
     is_refused(&["check", "--env-file="]);
+}
+
+#[test]
+fn only_a_line_that_a_setting_uses_stops_a_command() {
+    let project = TestProject::at(None, "[queue]\ndatabase = '${DATABASE:-jobq.db}'\n");
+    project.plugin("echo", "echo");
+    let unused = b"DEBUG\nAPP='Ana\\'s shop'\nNAME: value\nTEXT=`one\ntwo`\n# caf\xe9\n";
+    fs::write(project.path(".env"), [&unused[..], b"DATABASE=named.db"].concat()).unwrap();
+    let _daemon = project.daemon_without_auto_reload();
+    assert_eq!(project.jobq(&["enqueue", "echo", "1", "--wait"]).stdout, "1\n");
+    let listed = project.jobq(&["list"]);
+    assert_eq!((listed.code, listed.stderr.as_str()), (0, ""));
+
+    for name in ["DATABASE", "JOBQ_URL", "JOBQ_CONFIG", "JOBQ_QUEUE__TABLE", "JOBQ_PYTHON_ENGINE", "JOBQ_SECRET_KEY"] {
+        fs::write(project.path(".env"), [&unused[..], name.as_bytes(), b"='two hunters"].concat()).unwrap();
+        let command = if name == "JOBQ_SECRET_KEY" { "run" } else { "list" };
+        let output = CommandOutput::from(project.command(&[command]).env_remove(name).output().unwrap());
+        let expected = format!("{name} on line 7 of `.env` has quotes");
+        assert!(output.code != 0 && output.stderr.contains(&expected), "{output:?}");
+        assert!(!output.stderr.contains("hunters"), "{output:?}");
+    }
+}
+
+#[test]
+fn an_unreadable_file_stops_only_a_command_that_needs_a_variable() {
+    let settings = "[jobs.secret]\nsecrets = { KEY = { env = 'API_KEY' } }\n\
+                    [jobs.default]\nenv = { A = '${GREETING:-hello}' }\n";
+    let project = TestProject::at(None, settings);
+    project.plugin("echo", "echo").plugin("secret", "echo").plugin("default", "echo");
+    // Permissions wouldn't stop root. This pipe has no writer, so it also shows that no command waits for one.
+    assert!(Command::new("mkfifo").arg(project.path(".env")).status().unwrap().success());
+    let message = "cannot read the variables in `.env`";
+
+    let _daemon = project.daemon();
+    project.assert_exit(&["enqueue", "echo", "--wait"], 0, message);
+    project.assert_exit(&["plugin", "run", "plugins/secret.wasm"], 2, "its variable is not in the environment");
+    project.assert_exit(&["plugin", "run", "plugins/default.wasm"], 2, "its variable is not in the environment");
+    let output = project.command(&["plugin", "run", "plugins/default.wasm"]).env("GREETING", "hola").output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+}
+
+#[test]
+fn a_pipe_is_read_once_and_its_variables_survive_a_reload() {
+    let project = TestProject::at(None, "[queue]\ndatabase = '${DATABASE}'\n");
+    project.plugin("echo", "echo");
+    let piped = |arguments: &[&str]| {
+        let mut command = Command::new("bash");
+        command.args(["-c", r#"exec "$@" --env-file <(echo DATABASE=named.db)"#, "bash", JOBQ]).args(arguments);
+        project.prepare(command)
+    };
+    let mut daemon = project.start(piped(&["run"]));
+    daemon.await_line(STARTED);
+    for arguments in [&["enqueue", "echo", "--wait"][..], &["reload"], &["enqueue", "echo", "--wait"]] {
+        let output = CommandOutput::from(piped(arguments).output().unwrap());
+        assert_eq!(output.code, 0, "{arguments:?}: {output:?}");
+    }
+    assert!(project.path("named.db").exists());
+    project.assert_exit(&["list", "--env-file", "/dev/zero"], 2, "larger than 1 MiB");
 }

@@ -123,7 +123,7 @@ fn dev_explains_why_it_starts_no_worker() {
 #[test]
 fn a_bad_env_file_is_refused_without_showing_it() {
     let project = application(SETTINGS);
-    fs::write(project.path(".env"), "A=1\nKEY='two hunters\n").unwrap();
+    fs::write(project.path(".env"), "A=1\nJOBQ_QUEUE__DATABASE='two hunters\n").unwrap();
     let output = project.jobq(&["dev"]);
     assert!(output.code == 2 && output.stderr.contains("line 2"), "{output:?}");
     assert!(!output.stderr.contains("hunters"), "{output:?}");

@@ -41,6 +41,8 @@ def create_worker(arguments: argparse.Namespace) -> Worker:
     for type in types:
         project.check_paths(type)
     os.environ.update(project.variables_for(types))
+    if warning := project.warning():
+        print(f"warning: {warning}", file=sys.stderr)
 
     handlers = {type: load_handler(arguments.dir, type) for type in types}
     worker = Worker(Client(url), concurrency=arguments.concurrency, grace=arguments.grace)

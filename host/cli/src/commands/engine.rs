@@ -51,14 +51,16 @@ pub(crate) fn run(command: &Command) -> anyhow::Result<Code> {
 }
 
 /// Tells the sandbox where the Python engine is. `embedded` is the one in the executable, compressed with Brotli.
-pub(crate) fn locate(embedded: Option<&'static [u8]>, variables: &Variables) {
-    if let Some(path) = variables.get(ENGINE_VARIABLE).unwrap_or_default().filter(|path| !path.is_empty()) {
+pub(crate) fn locate(embedded: Option<&'static [u8]>, variables: &Variables) -> Result<(), Failure> {
+    let named = variables.get(ENGINE_VARIABLE).map_err(|error| Failure::usage(error.to_string()))?;
+    if let Some(path) = named.filter(|path| !path.is_empty()) {
         Language::set_python_engine(EngineSource::File(path.into()));
     } else if let Some(engine) = embedded {
         Language::set_python_engine(EngineSource::Compressed(engine));
     } else if let Ok(path) = cached_engine() {
         Language::set_python_engine(EngineSource::File(path));
     }
+    Ok(())
 }
 
 /// Returns where the engine for this version of jobq is, once it has been built.

@@ -11,6 +11,7 @@ use jobq_sandbox::sys::PROCESS_DIRS;
 use super::route::Route;
 use crate::keys::database::Database;
 use crate::settings::Settings;
+use crate::source::variables::EnvFile;
 
 /// Environment variables that name trusted certificate authorities.
 const TRUST_STORES: [&str; 2] = ["SSL_CERT_FILE", "SSL_CERT_DIR"];
@@ -76,7 +77,8 @@ fn of_daemon(settings: &Settings) -> Vec<Asset> {
     }
     // The next command may read `.env` even if this one doesn't, and it may not exist yet.
     add("the variables in", &file.with_file_name(".env"), Access::None, None);
-    if let Some(env_file) = settings.variables.file().path() {
+    if let EnvFile::Default(env_file) | EnvFile::Named(env_file) | EnvFile::Stream(env_file) = settings.variables.file()
+    {
         add("the variables in", env_file, Access::None, Some("--env-file"));
     }
     let cache = &settings.plugins.cache;

@@ -6,9 +6,10 @@
 use crate::source::variables::Variables;
 use crate::source::variables::is_variable;
 use std::collections::BTreeMap;
+use std::fmt;
+use std::io::ErrorKind;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::{fmt, io};
 
 use jobq_queue::TypePattern;
 use jobq_sandbox::{HttpGrant, MAX_SECRET_LEN, MIN_SECRET_LEN, SecretHeader};
@@ -18,9 +19,12 @@ use crate::kind;
 use crate::kind::Kind;
 use crate::problem::{Findings, Problem, Scope, shown};
 use crate::setting::Setting;
-use crate::source::regular_file::read_regular_file;
 use crate::source::span::Span;
+use crate::source::text_file::TextFile;
 use crate::source::tree::{Entry, Shape, Value};
+
+/// The maximum size of a secret's file, in bytes: the longest secret in UTF-16, with a byte order mark and a line ending.
+const MAX_FILE_BYTES: usize = 2 * (MAX_SECRET_LEN + 3);
 
 /// Where to find the value of a secret.
 #[derive(Clone)]
@@ -269,26 +273,10 @@ impl SecretSource {
     ///
     /// Fails if the value is missing, isn't text, or is too short or too long to be redacted.
     pub fn value(&self, variables: &Variables) -> Result<String, Problem> {
-        let bytes = match &self.from {
-            Store::Env(name) => {
-                let value = variables.get(name).map_err(|error| self.problem("cannot be read", error.to_string()))?;
-                let Some(value) = value else {
-                    // The hint is published with the daemon's status. It omits the name, in case the secret itself was
-                    // written in its place.
-                    let hint = "set the variable in .env, or start jobq with it in its environment";
-                    return Err(self.problem("is not set", "no such variable in the environment").with_help(hint));
-                };
-                value.into_encoded_bytes()
-            }
-            Store::File(file) => {
-                let content = read_file(file).map_err(|error| {
-                    self.problem(&format!("cannot be read: {error}"), format!("this is `{}`", file.display()))
-                })?;
-                without_newline(content)
-            }
+        let value = match &self.from {
+            Store::Env(name) => self.read_variable(name, variables)?,
+            Store::File(file) => self.read_file(file)?,
         };
-
-        let value = String::from_utf8(bytes).map_err(|_| self.problem("is not UTF-8", "expected text"))?;
         if value.is_empty() {
             return Err(self.problem("is empty", "expected a value"));
         }
@@ -303,9 +291,35 @@ impl SecretSource {
             ));
         }
         if value.len() > MAX_SECRET_LEN {
-            return Err(self.problem("is too long", format!("expected at most {MAX_SECRET_LEN} bytes")));
+            return Err(self.too_long());
         }
         Ok(value)
+    }
+
+    fn read_variable(&self, name: &str, variables: &Variables) -> Result<String, Problem> {
+        let value = variables.get_needed(name);
+        let Some(value) = value.map_err(|error| self.problem(&format!("cannot be read: {error}"), "used here"))? else {
+            // The hint is published with the daemon's status. It omits the name, in case the secret itself was written
+            // in its place.
+            let hint = "set the variable in .env, or start jobq with it in its environment";
+            return Err(self.problem("is not set", "no such variable in the environment").with_help(hint));
+        };
+        value.to_str().map(str::to_owned).ok_or_else(|| self.problem("is not UTF-8", "expected text"))
+    }
+
+    /// Returns the text of `file` without its final line ending.
+    fn read_file(&self, file: &Path) -> Result<String, Problem> {
+        let text = TextFile::read(file, MAX_FILE_BYTES).and_then(TextFile::into_text).map_err(|error| {
+            if error.kind() == ErrorKind::FileTooLarge {
+                return self.too_long();
+            }
+            self.problem(&format!("cannot be read: {error}"), format!("this is `{}`", file.display()))
+        })?;
+        Ok(text.strip_suffix("\r\n").or_else(|| text.strip_suffix('\n')).unwrap_or(&text).to_owned())
+    }
+
+    fn too_long(&self) -> Problem {
+        self.problem("is too long", format!("expected at most {MAX_SECRET_LEN} bytes"))
     }
 
     /// Returns a problem that says `what` is wrong with the secret, and points to where it is configured.
@@ -330,19 +344,4 @@ impl SecretSource {
             );
         }
     }
-}
-
-/// Reads up to the maximum length of a secret, plus a line ending, plus one byte to detect a file that is too long.
-fn read_file(file: &Path) -> io::Result<Vec<u8>> {
-    read_regular_file(file, MAX_SECRET_LEN as u64 + 3)
-}
-
-fn without_newline(mut bytes: Vec<u8>) -> Vec<u8> {
-    if bytes.ends_with(b"\n") {
-        bytes.pop();
-        if bytes.ends_with(b"\r") {
-            bytes.pop();
-        }
-    }
-    bytes
 }

@@ -5,7 +5,7 @@ use super::tree::{Shape, Table, from_variable};
 use super::user_dirs::UserDirs;
 use super::variables::{EnvFileError, Variables};
 use crate::problem::ConfigError;
-use crate::problem::{Findings, Problem};
+use crate::problem::{Findings, Problem, Scope, shown};
 use crate::suggest;
 use jobq_queue::JobType;
 
@@ -55,7 +55,7 @@ impl Environment {
     ///
     /// Fails if it can no longer be read.
     pub fn reread(&self) -> Result<Self, ConfigError> {
-        Ok(Self { variables: self.variables.with_file(self.variables.file().clone())?, ..self.clone() })
+        Ok(Self { variables: self.variables.reread()?, ..self.clone() })
     }
 
     /// Selects which settings are used. The default is all of them.
@@ -80,9 +80,9 @@ impl Environment {
     pub(crate) fn overlay(&self, root: &mut Table, sections: &[&str], findings: &mut Findings) {
         for name in self.variables.names() {
             let Some((section, key)) = overridden_by(name) else { continue };
-            let value = self.variables.get(name).map_err(|error| Problem::new(error.to_string()));
-            let Some(value) = findings.take(value).flatten() else { continue };
-            let (name_span, value) = from_variable(name, &value.to_string_lossy());
+            let written = self.variables.get(name);
+            let text = written.clone().unwrap_or_default().unwrap_or_default();
+            let (name_span, value) = from_variable(name, &text.to_string_lossy());
             let path = match path(root, sections, &section.to_lowercase(), key, &name_span) {
                 Ok(Some(path)) => path,
                 Ok(None) => {
@@ -97,6 +97,10 @@ impl Environment {
                 }
             };
 
+            if let Err(error) = written {
+                findings.problems.push(Problem::new(error.to_string()).with_scope(scope_of(&path)));
+                continue;
+            }
             if value.span.text().contains('\u{fffd}') {
                 let problem = Problem::new(format!("`{name}` is not UTF-8")).at(&value.span, "expected UTF-8");
                 findings.problems.push(problem);
@@ -126,6 +130,15 @@ impl From<EnvFileError> for ConfigError {
 /// Returns the `SECTION` and the `KEY` of a variable that is named `JOBQ_SECTION__KEY`.
 pub(crate) fn overridden_by(name: &str) -> Option<(&str, &str)> {
     name.strip_prefix("JOBQ_")?.split_once("__")
+}
+
+/// Returns what is affected if the key at `path` has no usable value.
+fn scope_of(path: &[String]) -> Scope {
+    match path {
+        [section, ..] if section == "queue" => Scope::Queue,
+        [section, job_type, ..] if section == "jobs" => Scope::Type(shown(job_type)),
+        _ => Scope::Daemon,
+    }
 }
 
 /// A section that consists of subtables with user-chosen names, such as `[jobs.NAME]`.

@@ -4,15 +4,15 @@ use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::regular_file::read_regular_file;
 use super::span::{Origin, Source, Span};
+use super::text_file::TextFile;
 use crate::problem::Problem;
 
 /// The file that is read if none is named.
 const DEFAULT: &str = "jobq.toml";
 
 /// The maximum size of the file, in bytes.
-const MAX_BYTES: u64 = 4 << 20;
+const MAX_BYTES: usize = 4 << 20;
 
 /// Where to look for the settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,11 +49,20 @@ impl Location {
     /// Reads the file. Returns `None` if no file was named and `jobq.toml` doesn't exist.
     pub(crate) fn read(&self) -> Result<Option<Text>, Problem> {
         let path = self.path();
-        match read_bytes(path) {
-            Ok(bytes) => Text::new(path, bytes).map(Some),
+        match Self::read_file(path) {
+            Ok(file) => Text::new(path, file).map(Some),
             Err(error) if *self == Self::Default && error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(self.unreadable(path, &error)),
         }
+    }
+
+    /// Reads the settings file at `path`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if it can't be read, isn't a regular file, or is larger than 4 MiB.
+    pub fn read_file(path: &Path) -> io::Result<TextFile> {
+        TextFile::read(path, MAX_BYTES)
     }
 
     fn unreadable(&self, path: &Path, error: &io::Error) -> Problem {
@@ -66,14 +75,6 @@ impl Location {
     }
 }
 
-fn read_bytes(path: &Path) -> io::Result<Vec<u8>> {
-    let bytes = read_regular_file(path, MAX_BYTES + 1)?;
-    if bytes.len() as u64 > MAX_BYTES {
-        return Err(io::Error::new(io::ErrorKind::FileTooLarge, "it is larger than 4 MiB"));
-    }
-    Ok(bytes)
-}
-
 #[derive(Debug)]
 pub(crate) struct Text {
     pub(crate) path: PathBuf,
@@ -81,19 +82,14 @@ pub(crate) struct Text {
 }
 
 impl Text {
-    fn new(path: &Path, bytes: Vec<u8>) -> Result<Self, Problem> {
-        match String::from_utf8(bytes) {
-            Ok(text) => Ok(Self { path: path.to_owned(), text }),
-            Err(error) => {
-                let bad = error.utf8_error().valid_up_to();
-                let lossy = String::from_utf8_lossy(error.as_bytes()).into_owned();
-                let source = Source::new(Origin::File, &path.display().to_string(), lossy);
-                let span = Span::new(&source, bad..bad + '\u{fffd}'.len_utf8());
-                Err(Problem::new("the file is not UTF-8")
-                    .at(&span, "the first invalid byte")
-                    .with_help("save the file as UTF-8"))
-            }
-        }
+    fn new(path: &Path, file: TextFile) -> Result<Self, Problem> {
+        let Some(invalid) = file.first_invalid() else { return Ok(Self { path: path.to_owned(), text: file.lossy }) };
+        let shown = file.lossy.replace('\0', "\u{fffd}");
+        let source = Source::new(Origin::File, &path.display().to_string(), shown);
+        let span = Span::new(&source, invalid..invalid + 1);
+        Err(Problem::new("the file is not UTF-8")
+            .at(&span, "the first invalid byte")
+            .with_help("save the file as UTF-8"))
     }
 
     /// The directory that relative paths are resolved against.

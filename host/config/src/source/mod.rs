@@ -1,9 +1,10 @@
 //! Reads the file and the environment into a tree of values that know where they were written.
 
+pub(crate) mod env_syntax;
 pub(crate) mod environment;
 pub(crate) mod location;
-pub(crate) mod regular_file;
 pub(crate) mod span;
+pub(crate) mod text_file;
 pub(crate) mod tree;
 pub(crate) mod user_dirs;
 pub(crate) mod variables;

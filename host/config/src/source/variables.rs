@@ -1,20 +1,26 @@
 //! The variables of the process and of its env file, and the `${NAME}` references to them.
 //!
-//! The syntax is a subset of Docker Compose's. The SDKs' workers implement it too, and dotenv libraries disagree with
-//! each other, so all three implementations are tested against `tests/support/variables.json`.
+//! The SDKs' workers implement the same rules, and dotenv libraries disagree with each other, so all three
+//! implementations are tested against `tests/support/variables.json`.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
+use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::{fmt, io};
 
 use thiserror::Error;
 
-use super::regular_file::read_regular_file;
+use super::env_syntax::{self, Content, Flaw};
+use super::text_file::TextFile;
 
-/// The maximum size of an env file, and of a value after expansion, in bytes. Without a limit, a few references to
-/// references could exhaust memory.
-const MAX_BYTES: usize = 1 << 20;
+/// The most bytes that references may insert into one value. Without a limit, a few references to references could
+/// exhaust memory.
+const MAX_VALUE: usize = 1 << 20;
+
+/// The most bytes that references may insert into all the values of one file, which may repeat a large one.
+const MAX_TOTAL: usize = 16 << 20;
 
 /// Which file adds variables to those of the process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,17 +28,27 @@ pub enum EnvFile {
     /// No file.
     #[default]
     None,
-    /// The `.env` beside the settings, which may be missing.
+    /// The `.env` beside the settings, which may be missing or unreadable.
     Default(PathBuf),
-    /// The file that `--env-file` names.
+    /// The regular file that `--env-file` names.
     Named(PathBuf),
+    /// The pipe or device that `--env-file` names, which can be read only once.
+    Stream(PathBuf),
 }
 
 impl EnvFile {
-    /// Returns the path of the file, which may not exist.
+    /// The maximum size of the file, in bytes.
+    pub const MAX_BYTES: usize = 1 << 20;
+
+    /// Returns the file for a value of `--env-file`.
+    pub fn named(path: PathBuf) -> Self {
+        if path.exists() && !path.is_file() { Self::Stream(path) } else { Self::Named(path) }
+    }
+
+    /// Returns the path of the file, which may not exist, unless it can't be read again.
     pub fn path(&self) -> Option<&Path> {
         match self {
-            Self::None => None,
+            Self::None | Self::Stream(_) => None,
             Self::Default(path) | Self::Named(path) => Some(path),
         }
     }
@@ -53,17 +69,29 @@ pub enum VariableError {
     /// The result of an expansion is too large.
     #[error("the value is larger than 1 MiB")]
     TooLarge,
-    /// The env file gives this variable a value that can't be expanded.
-    #[error("{0} in the env file cannot be expanded: {1}")]
-    InFile(String, Box<Self>),
+    /// The [`ExpansionBudget`] is used up.
+    #[error("the references in this file add up to more than 16 MiB")]
+    OverBudget,
+    /// A line of the env file can't be understood or expanded. Every value that refers to it shares the message.
+    #[error("{0}")]
+    InFile(Arc<str>),
+    /// The variable may be in a `.env` that can't be read.
+    #[error("its variable is not in the environment, and jobq {0}")]
+    Unreadable(EnvFileError),
 }
 
 /// An env file can't be read.
-#[derive(Debug, Error)]
+#[derive(Clone, Debug, Error, PartialEq, Eq)]
 #[error("cannot read the variables in `{}`: {reason}", path.display())]
 pub struct EnvFileError {
     path: PathBuf,
     reason: String,
+}
+
+/// Counts the bytes that references have inserted into the values of one file.
+#[derive(Debug, Default)]
+pub struct ExpansionBudget {
+    used: usize,
 }
 
 /// The variables of the process, and those that its env file adds.
@@ -71,8 +99,9 @@ pub struct EnvFileError {
 pub struct Variables {
     of_process: BTreeMap<String, OsString>,
     file: EnvFile,
-    /// The file is often shared with an application, so a value that can't be expanded only fails when it is used.
+    /// The file is often shared with an application, so a line that is invalid only fails when its variable is used.
     of_file: BTreeMap<String, Result<String, VariableError>>,
+    unreadable: Option<EnvFileError>,
 }
 
 impl Variables {
@@ -85,19 +114,43 @@ impl Variables {
     ///
     /// # Errors
     ///
-    /// Fails if the file can't be read, or has a line that isn't `NAME=value`.
+    /// Fails if the user has named a file that can't be read. For `.env`, see [`unreadable`](Self::unreadable).
     pub fn with_file(&self, file: EnvFile) -> Result<Self, EnvFileError> {
-        let mut variables = Self { of_process: self.of_process.clone(), file, of_file: BTreeMap::new() };
-        let path = match &variables.file {
+        let mut variables = Self { of_process: self.of_process.clone(), file: file.clone(), ..Self::default() };
+        let (path, read) = match &file {
             EnvFile::None => return Ok(variables),
             // Some people give this name to a virtual environment.
             EnvFile::Default(path) if path.is_dir() || !(path.exists() || path.is_symlink()) => return Ok(variables),
-            EnvFile::Default(path) | EnvFile::Named(path) => path.clone(),
+            EnvFile::Default(path) | EnvFile::Named(path) => (path, TextFile::read(path, EnvFile::MAX_BYTES)),
+            EnvFile::Stream(path) => {
+                (path, File::open(path).and_then(|it| TextFile::read_from(it, EnvFile::MAX_BYTES)))
+            }
         };
-        let added = read_text(&path).map_err(|error| error.to_string()).and_then(|text| variables.add_lines(&text));
-        match added {
-            Ok(()) => Ok(variables),
-            Err(reason) => Err(EnvFileError { path, reason }),
+        if let Err(error) = read.and_then(|content| variables.add_lines(&content, path)) {
+            let error = EnvFileError { path: path.clone(), reason: error.to_string() };
+            if !matches!(file, EnvFile::Default(_)) {
+                return Err(error);
+            }
+            variables.unreadable = Some(error);
+        }
+        Ok(variables)
+    }
+
+    /// Reads the env file again, unless it is a stream.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`with_file`](Self::with_file). Also fails if `.env` has become unreadable and had variables that
+    /// act without a reference, because their settings would return to the defaults.
+    pub fn reread(&self) -> Result<Self, EnvFileError> {
+        if matches!(self.file, EnvFile::Stream(_)) {
+            return Ok(self.clone());
+        }
+        let current = self.with_file(self.file.clone())?;
+        let had_settings = self.of_file.keys().any(|name| name.starts_with("JOBQ_") || name.starts_with("PG"));
+        match current.unreadable {
+            Some(error) if had_settings => Err(error),
+            _ => Ok(current),
         }
     }
 
@@ -106,15 +159,34 @@ impl Variables {
         &self.file
     }
 
-    /// Returns the value of a variable, or `None` if it is unset.
+    /// Returns why `.env` can't be read, if it can't. It may be for the application's eyes only, so this is an error
+    /// only for a reference or a secret whose variable isn't in the environment.
+    pub const fn unreadable(&self) -> Option<&EnvFileError> {
+        self.unreadable.as_ref()
+    }
+
+    /// Returns the value of an optional variable, such as `JOBQ_URL`, or `None` if it is unset.
     ///
     /// # Errors
     ///
-    /// Fails if it comes from the env file, and can't be expanded.
+    /// Fails if it comes from a line of the env file that can't be understood or expanded.
     pub fn get(&self, name: &str) -> Result<Option<OsString>, VariableError> {
+        Ok(self.find(name)?.map(OsStr::to_owned))
+    }
+
+    /// Like [`get`](Self::get), for a variable that the settings name. Also fails if only an unreadable file could
+    /// have it.
+    pub(crate) fn get_needed(&self, name: &str) -> Result<Option<&OsStr>, VariableError> {
+        match (self.find(name)?, &self.unreadable) {
+            (None, Some(error)) => Err(VariableError::Unreadable(error.clone())),
+            (value, _) => Ok(value),
+        }
+    }
+
+    fn find(&self, name: &str) -> Result<Option<&OsStr>, VariableError> {
         match self.of_process.get(name) {
-            Some(value) => Ok(Some(value.clone())),
-            None => Ok(self.in_file(name)?.map(OsString::from)),
+            Some(value) => Ok(Some(value)),
+            None => Ok(self.in_file(name)?.map(OsStr::new)),
         }
     }
 
@@ -122,14 +194,9 @@ impl Variables {
     ///
     /// # Errors
     ///
-    /// Fails if it can't be expanded.
+    /// Fails if its line can't be understood or expanded.
     pub fn in_file(&self, name: &str) -> Result<Option<&str>, VariableError> {
-        match self.of_file.get(name) {
-            Some(Ok(value)) => Ok(Some(value)),
-            Some(Err(error @ VariableError::InFile(..))) => Err(error.clone()),
-            Some(Err(error)) => Err(VariableError::InFile(name.to_owned(), Box::new(error.clone()))),
-            None => Ok(None),
-        }
+        self.of_file.get(name).map(|value| value.as_deref().map_err(Clone::clone)).transpose()
     }
 
     /// Returns the name of each variable once, in alphabetical order.
@@ -145,29 +212,38 @@ impl Variables {
     ///
     /// # Errors
     ///
-    /// See [`VariableError`].
-    pub fn expand(&self, text: &str) -> Result<String, VariableError> {
-        let mut expanded = String::new();
+    /// See [`VariableError`]. Nothing is copied before the limits are checked.
+    pub fn expand(&self, text: &str, budget: &mut ExpansionBudget) -> Result<String, VariableError> {
+        let mut parts = Vec::new();
+        let mut inserted = 0;
         let mut rest = text;
         while let Some((before, after)) = rest.split_once("${") {
-            expanded += before;
+            parts.push(before);
             if before.ends_with('$') {
-                expanded.push('{');
+                parts.push("{");
                 rest = after;
                 continue;
             }
             let (reference, after) = after.split_once('}').ok_or(VariableError::Syntax)?;
-            expanded += &self.resolve(reference)?;
-            if expanded.len() > MAX_BYTES {
+            let value = self.resolve(reference)?;
+            inserted += value.len();
+            if inserted > MAX_VALUE {
                 return Err(VariableError::TooLarge);
             }
+            parts.push(value);
             rest = after;
         }
-        Ok(expanded + rest)
+        parts.push(rest);
+
+        if budget.used + inserted > MAX_TOTAL {
+            return Err(VariableError::OverBudget);
+        }
+        budget.used += inserted;
+        Ok(parts.concat())
     }
 
     /// Returns the value of a reference, given the text between its braces.
-    fn resolve(&self, reference: &str) -> Result<String, VariableError> {
+    fn resolve<'a>(&'a self, reference: &'a str) -> Result<&'a str, VariableError> {
         let (name, default) = match reference.split_once(":-") {
             Some((name, default)) => (name, Some(default)),
             None => (reference, None),
@@ -175,29 +251,53 @@ impl Variables {
         if !is_variable(name) || reference.contains("${") {
             return Err(VariableError::Syntax);
         }
-        match (self.get(name)?, default) {
+        // A value of the file is known to be text, and checking it again for each reference would be slow.
+        let value = match self.in_file(name) {
+            Ok(Some(value)) if !self.of_process.contains_key(name) => Some(value),
+            _ => match self.get_needed(name)? {
+                Some(value) => Some(value.to_str().ok_or_else(|| VariableError::NotText(name.to_owned()))?),
+                None => None,
+            },
+        };
+        match (value, default) {
+            (None | Some(""), Some(default)) => Ok(default),
+            (Some(value), _) => Ok(value),
             (None, None) => Err(VariableError::Unset(name.to_owned())),
-            (None, Some(default)) => Ok(default.to_owned()),
-            (Some(value), Some(default)) if value.is_empty() => Ok(default.to_owned()),
-            (Some(value), _) => value.into_string().map_err(|_| VariableError::NotText(name.to_owned())),
         }
     }
 
-    fn add_lines(&mut self, text: &str) -> Result<(), String> {
-        let mut rest = text.trim_start();
-        while !rest.is_empty() {
-            if rest.starts_with('#') {
-                rest = split_line(rest).1;
-            } else if let Some((assignment, after)) = Assignment::parse(rest) {
-                let Assignment { name, value, is_literal } = assignment;
-                let value = if is_literal { Ok(value) } else { self.expand(&value) };
-                self.of_file.insert(name.to_owned(), value);
-                rest = after;
-            } else {
-                let line = text[..text.len() - rest.len()].matches('\n').count() + 1;
-                return Err(format!("line {line} is not NAME=value, or its quotes don't match"));
-            }
-            rest = rest.trim_start();
+    fn add_lines(&mut self, file: &TextFile, path: &Path) -> io::Result<()> {
+        let line_ending = if file.lossy.contains('\n') { "\r\n" } else { "\r" };
+        let text = file.lossy.replace(line_ending, "\n");
+        let statements = env_syntax::parse(&text);
+        let has_values = statements.iter().any(|it| matches!(it.content, Content::Literal(_) | Content::Template(_)));
+        if !has_values && text.contains('\0') {
+            return Err(io::Error::other("it is not UTF-8 text; save it as UTF-8"));
+        }
+
+        let mut budget = ExpansionBudget::default();
+        for statement in statements.into_iter().filter(|statement| !statement.name.is_empty()) {
+            let name = statement.name;
+            let line = statement.line;
+            let error = |cause: &dyn fmt::Display| {
+                VariableError::InFile(format!("{name} on line {line} of `{}` {cause}", path.display()).into())
+            };
+            let value = match statement.content {
+                Content::Comment => continue,
+                Content::Flawed(flaw) if !flaw.replaces_value() && self.of_file.contains_key(name) => continue,
+                Content::Flawed(flaw) => Err(error(&flaw)),
+                Content::Literal(value) | Content::Template(value)
+                    if file.has_invalid_bytes && value.contains(char::REPLACEMENT_CHARACTER) =>
+                {
+                    Err(error(&Flaw::NotText))
+                }
+                Content::Literal(value) => Ok(value),
+                Content::Template(value) => self.expand(&value, &mut budget).map_err(|cause| match cause {
+                    VariableError::InFile(_) => cause,
+                    _ => error(&format_args!("cannot be expanded: {cause}")),
+                }),
+            };
+            self.of_file.insert(name.to_owned(), value);
         }
         Ok(())
     }
@@ -219,77 +319,9 @@ impl<V: Into<OsString>> FromIterator<(String, V)> for Variables {
     }
 }
 
-/// One `NAME=value` of an env file.
-struct Assignment<'a> {
-    name: &'a str,
-    value: String,
-    /// Whether the value is in single quotes, and so has no references.
-    is_literal: bool,
-}
-
-impl<'a> Assignment<'a> {
-    /// Parses the start of `text`, and also returns the lines that follow.
-    fn parse(text: &'a str) -> Option<(Self, &'a str)> {
-        let (name, written) = text.strip_prefix("export ").unwrap_or(text).split_once('=')?;
-        let name = name.trim_matches([' ', '\t']);
-        if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "_.-".contains(c)) {
-            return None;
-        }
-
-        let trimmed = written.trim_start_matches([' ', '\t']);
-        let (value, after) = if let Some(quoted) = trimmed.strip_prefix('\'') {
-            quoted.split_once('\'').map(|(value, after)| (value.to_owned(), after))?
-        } else if let Some(quoted) = trimmed.strip_prefix('"') {
-            unescape_until_quote(quoted)?
-        } else {
-            let line = split_line(written).0;
-            let end = [" #", "\t#"].iter().filter_map(|comment| line.find(comment)).min().unwrap_or(line.len());
-            (line[..end].trim().to_owned(), &written[end..])
-        };
-
-        let (comment, rest) = split_line(after);
-        if !comment.trim().is_empty() && !comment.trim().starts_with('#') {
-            return None;
-        }
-        Some((Self { name, value, is_literal: trimmed.starts_with('\'') }, rest))
-    }
-}
-
-/// Returns the value of a string in double quotes, and what follows its closing quote.
-fn unescape_until_quote(text: &str) -> Option<(String, &str)> {
-    let mut value = String::new();
-    let mut chars = text.chars();
-    loop {
-        match chars.next()? {
-            '"' => return Some((value, chars.as_str())),
-            '\\' => match chars.next()? {
-                'n' => value.push('\n'),
-                'r' => value.push('\r'),
-                't' => value.push('\t'),
-                escaped @ ('"' | '\\') => value.push(escaped),
-                other => value.extend(['\\', other]),
-            },
-            other => value.push(other),
-        }
-    }
-}
-
 /// Returns whether `name` is a valid name for a variable or a secret. When a secret's value is redacted, its name is
 /// inserted instead, possibly inside a JSON string. The name therefore must not contain characters that need escaping.
 pub fn is_variable(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
-}
-
-fn split_line(text: &str) -> (&str, &str) {
-    text.split_once('\n').unwrap_or((text, ""))
-}
-
-fn read_text(path: &Path) -> io::Result<String> {
-    let bytes = read_regular_file(path, MAX_BYTES as u64 + 1)?;
-    if bytes.len() > MAX_BYTES {
-        return Err(io::Error::other("it is larger than 1 MiB"));
-    }
-    let text = String::from_utf8(bytes).map_err(|_| io::Error::other("it is not UTF-8"))?;
-    Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n"))
 }

@@ -1,6 +1,8 @@
 //! The settings file, read again so that a problem found later can be shown where its setting is written.
 
+use super::location::Location;
 use super::span::{Origin, Source, Span};
+use super::text_file::TextFile;
 use super::tree;
 use super::tree::Table;
 use crate::problem::Problem;
@@ -17,8 +19,7 @@ impl Written {
     /// Reads the file of `settings`.
     pub fn of(settings: &Settings) -> Self {
         let Some(path) = &settings.file else { return Self::default() };
-        let text = std::fs::read_to_string(path).unwrap_or_default();
-        let text = text.strip_prefix('\u{feff}').unwrap_or(&text).to_owned();
+        let text = Location::read_file(path).and_then(TextFile::into_text).unwrap_or_default();
         let source = Source::new(Origin::File, &path.display().to_string(), text);
         Self { root: tree::parse(&source).unwrap_or_default() }
     }

@@ -59,9 +59,11 @@ fn a_file_is_read_without_its_last_newline() {
         settings(&dir, "{ file = \"key\" }").with_secrets().unwrap()
     };
     let plain = read(VALUE.as_bytes());
-    for bytes in [format!("{VALUE}\n"), format!("{VALUE}\r\n")] {
+    for bytes in [format!("{VALUE}\n"), format!("{VALUE}\r\n"), format!("\u{feff}{VALUE}")] {
         assert_eq!(read(bytes.as_bytes()).worker, plain.worker);
     }
+    let utf16: Vec<u8> = format!("\u{feff}{VALUE}\r\n").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    assert_eq!(read(&utf16).worker, plain.worker);
     assert_ne!(read(format!("{VALUE}\n\n").as_bytes()).worker, plain.worker, "only one of them");
     assert_eq!(plain.notes, Vec::<String>::new());
 }
@@ -93,9 +95,12 @@ fn a_missing_or_invalid_secret_is_reported_with_its_line() {
         assert!(error.contains(&format!("the secret `KEY` of `a` {expected}")), "{error}");
         assert!(error.contains("jobq.toml:2:") && error.contains("^^"), "{error}");
     }
-    for (bytes, expected) in
-        [(None, "cannot be read"), (Some(&b"\n"[..]), "is empty"), (Some(&b"hunt\0er2hunter2"[..]), "contains a NUL")]
-    {
+    for (bytes, expected) in [
+        (None, "cannot be read"),
+        (Some(&b"\n"[..]), "is empty"),
+        (Some(&b"hunt\0er2hunter2"[..]), "cannot be read: line 1 is not UTF-8 text"),
+        (Some(&[b'x'; 20_000][..]), "is too long"),
+    ] {
         _ = fs::remove_file(dir.path().join("key"));
         bytes.into_iter().for_each(|bytes| file(&dir, bytes, 0o600));
         let error = settings(&dir, "{ file = \"key\" }").with_secrets().unwrap_err().to_string();

@@ -3,20 +3,42 @@
 use std::fs;
 use std::path::Path;
 
-use jobq_config::{EnvFile, Needs, Scope, Variables, check_valid_parts};
+use jobq_config::{EnvFile, Environment, ExpansionBudget, Needs, Scope, Variables, check_valid_parts};
 use jobq_queue::JobType;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{check_text, environment};
+
+/// A file is a string, or a list of strings that each have a number of repetitions.
+fn bytes_of(case: &Value) -> Vec<u8> {
+    let repeated = |part: &Value| part[0].as_str().unwrap().repeat(part[1].as_u64().unwrap() as usize);
+    let text: String = match &case["file"] {
+        Value::Array(parts) => parts.iter().map(repeated).collect(),
+        text => text.as_str().unwrap_or_default().to_owned(),
+    };
+    match case["encoding"].as_str() {
+        None => text.into_bytes(),
+        Some("latin-1") => text.chars().map(|c| u8::try_from(c).unwrap()).collect(),
+        Some("utf-16le") => text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        Some(other) => panic!("unknown encoding {other}"),
+    }
+}
 
 fn expand(case: &Value) -> Result<String, String> {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join(".env");
-    fs::write(&file, case["file"].as_str().unwrap_or_default()).unwrap();
+    fs::write(&file, bytes_of(case)).unwrap();
     let of_process = case["process"].as_object().into_iter().flatten();
     let of_process: Variables = of_process.map(|(name, value)| (name.clone(), value.as_str().unwrap())).collect();
     let variables = of_process.with_file(EnvFile::Named(file)).map_err(|error| error.to_string())?;
-    variables.expand(case["text"].as_str().unwrap()).map_err(|error| error.to_string())
+    let expanded = variables.expand(case["text"].as_str().unwrap(), &mut ExpansionBudget::default());
+    expanded.map_err(|error| error.to_string().replace(&format!("{}/", dir.path().display()), ""))
+}
+
+/// Returns the environment of a process without variables, whose `.env` has `text`.
+fn with_env_file(dir: &Path, text: &str) -> Environment {
+    fs::write(dir.join(".env"), text).unwrap();
+    Environment::new(Variables::default().with_file(EnvFile::Default(dir.join(".env"))).unwrap())
 }
 
 #[test]
@@ -31,9 +53,41 @@ fn the_cases_that_the_workers_pass_too() {
 }
 
 #[test]
-fn references_cannot_multiply_each_other_without_end() {
-    let file = format!("A=x\n{}", "A=${A}${A}\n".repeat(64));
-    assert!(expand(&json!({ "file": file, "text": "${A}" })).unwrap_err().contains("larger than 1 MiB"));
+fn the_references_of_the_settings_share_one_limit() {
+    let text: String = (0..50).map(|number| format!("jobs.a.env.V{number} = '${{BIG}}'\n")).collect();
+    let error = check_text(&text, &[("BIG", "x".repeat(400_000).as_str())]).unwrap_err();
+    assert_eq!(error.problems().len(), 9);
+    assert!(error.problems()[0].message().contains("add up to more than 16 MiB"), "{error}");
+}
+
+#[test]
+fn an_invalid_line_affects_only_the_setting_that_it_is_for() {
+    let dir = tempfile::tempdir().unwrap();
+    let postgres = "queue.database = 'postgres://ana@localhost/shop'";
+    for (line, settings, expected) in [
+        ("JOBQ_OF_ANOTHER__PROGRAM: 1", "", None),
+        ("JOBQ_QUEUE__DATABASE: a.db", "", Some(Scope::Queue)),
+        ("JOBQ_WORKER__CONCURRENCY: 1", "", Some(Scope::Daemon)),
+        ("JOBQ_JOBS__A__PRIORITY: 1", "[jobs.a]", Some(Scope::Type("a".to_owned()))),
+        ("PGPORT: 5433", "", None),
+        ("PGUSER: bob", postgres, None),
+        ("PGPORT: 5433", postgres, Some(Scope::Queue)),
+    ] {
+        let environment = with_env_file(dir.path(), line);
+        let (_, problems) = check_valid_parts(settings, "jobq.toml", Path::new(""), &environment).unwrap();
+        assert_eq!(problems.first().map(|problem| problem.scope().clone()), expected, "{line}: {problems:?}");
+        assert!(problems.iter().all(|problem| problem.message().contains(" on line 1 of ")), "{problems:?}");
+    }
+}
+
+#[test]
+fn a_reload_does_not_drop_the_overrides_of_a_file_that_has_become_unreadable() {
+    let dir = tempfile::tempdir().unwrap();
+    let overriding = with_env_file(dir.path(), "JOBQ_WORKER__CONCURRENCY=1");
+    let unrelated = with_env_file(dir.path(), "PORT=3000");
+    fs::File::create(dir.path().join(".env")).unwrap().set_len(2 << 20).unwrap();
+    assert!(overriding.reread().unwrap_err().to_string().contains("larger than 1 MiB"));
+    assert!(unrelated.reread().unwrap().variables().unreadable().is_some());
 }
 
 #[test]

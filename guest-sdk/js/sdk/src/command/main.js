@@ -54,6 +54,8 @@ async function createWorker() {
   const url = values.dev ? process.env.JOBQ_URL : project.url()
   for (const type of types) project.checkPaths(type)
   Object.assign(process.env, project.variablesFor(types))
+  const warning = project.warning()
+  if (warning !== undefined) console.error('warning:', warning)
 
   const handlers = await loadHandlers(values.dir, types)
   const logger = values.dev ? ONLY_ERRORS : console

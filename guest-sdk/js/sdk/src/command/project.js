@@ -1,12 +1,16 @@
 // Reads what the worker command needs from jobq.toml and the env file, as the `jobq` command does.
 
-import { existsSync, lstatSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { existsSync, lstatSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 
 import { parse } from 'smol-toml'
 
+import { readText } from './text-file.js'
 import { UsageError } from './usage-error.js'
 import { Variables } from './variables.js'
+
+const MAX_SETTINGS_MEBIBYTES = 4
+const MAX_SECRET_MEBIBYTES = 1
 
 /** The overrides that would change what a worker runs, or what it gives its handlers. */
 const OVERRIDE = /^JOBQ_(JOBS|GRANTS)__.+__(HANDLER|GRANTS|ENV|SECRETS|DIRS)(__|$)/i
@@ -35,12 +39,15 @@ export class Project {
   constructor({ config, envFile }) {
     const defaultEnvFile = join(dirname(config || process.env.JOBQ_CONFIG || 'jobq.toml'), '.env')
     if (envFile) this.#variables.read(envFile)
-    if (envFile === undefined && isEnvFile(defaultEnvFile)) this.#variables.read(defaultEnvFile)
+    if (envFile === undefined && isEnvFile(defaultEnvFile)) this.#variables.readDefault(defaultEnvFile)
 
     const named = config || this.#variables.get('JOBQ_CONFIG')
     this.file = named || 'jobq.toml'
     if (named || existsSync(this.file)) this.#settings = readSettings(this.file)
     this.envFile = envFile
+
+    // The client reads this itself, and would connect without a token if its line were invalid.
+    this.#variables.get('JOBQ_TOKEN')
 
     const override = this.#variables.names().find((name) => OVERRIDE.test(name))
     if (override !== undefined) {
@@ -55,6 +62,11 @@ export class Project {
       throw new UsageError(`JOBQ_URL has one value in the environment, and another in ${this.envFile}: unset it`)
     }
     return url
+  }
+
+  /** Says which variables of the env file the process doesn't get, if there are any. */
+  warning() {
+    return this.#variables.warning()
   }
 
   externalTypes() {
@@ -135,10 +147,14 @@ export class Project {
     if (file !== undefined) {
       const path = this.#pathOf(file, type)
       if (!existsSync(path)) throw new UsageError(`${secret} cannot be read: there is no file ${path}`)
-      return readFileSync(path, 'utf8').replace(/\r?\n$/, '')
+      try {
+        return readText(path, MAX_SECRET_MEBIBYTES).replace(/\r?\n$/, '')
+      } catch (error) {
+        throw new UsageError(`${secret} cannot be read from ${path}: ${/** @type {Error} */ (error).message}`)
+      }
     }
     // The message omits the variable's name, in case the secret itself was written in its place.
-    const value = this.#variables.get(this.#expand(env, type))
+    const value = this.#variables.getNeeded(this.#expand(env, type))
     if (!value) throw new UsageError(`${secret} is not set: set its variable in the environment or in .env`)
     return value
   }
@@ -179,7 +195,7 @@ const realPath = (path) => (existsSync(path) ? realpathSync(path) : resolve(path
 /** @param {string} file */
 function readSettings(file) {
   try {
-    return parse(readFileSync(file, 'utf8').replace(/^\uFEFF/, ''), { integersAsBigInt: 'asNeeded' })
+    return parse(readText(file, MAX_SETTINGS_MEBIBYTES), { integersAsBigInt: 'asNeeded' })
   } catch (error) {
     throw new UsageError(`cannot read ${file}: ${/** @type {Error} */ (error).message.split('\n')[0]}`)
   }

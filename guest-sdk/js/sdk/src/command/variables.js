@@ -1,29 +1,50 @@
 // The variables of the process and of its env file, and the `${NAME}` references to them. The rules are those of the
 // `jobq` command, which dotenv libraries don't share.
 
-import { readFileSync } from 'node:fs'
+import { statSync } from 'node:fs'
 
+import { FLAWS, parseStatements, replacesValue } from './env-syntax.js'
+import { readLossyText } from './text-file.js'
 import { UsageError } from './usage-error.js'
 
 const REFERENCE = /\$\$\{|\$\{(?:([A-Za-z_]\w*)(?::-((?:(?!\$\{)[^}])*))?\})?/g
-const BLANK_LINES = /(?:\s|#[^\n]*)*/y
-const NAME = String.raw`(?:export )?[ \t]*(?<name>[\w.-]+)[ \t]*=`
-const QUOTED = String.raw`[ \t]*(?:'(?<single>[^']*)'|"(?<double>(?:[^"\\]|\\.)*)")[ \t]*(?:#[^\n]*)?`
-const BARE = String.raw`(?![ \t]*['"])(?<bare>[^\n]*?)(?:[ \t]#[^\n]*)?`
-const ASSIGNMENT = new RegExp(String.raw`${NAME}(?:${QUOTED}|${BARE})(?:\n|$)`, 'sy')
 
-/** @type {Record<string, string>} */
-const ESCAPES = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\' }
+const MAX_FILE_MEBIBYTES = 1
+
+/** The most characters that references may insert into one value, and into all the values of one file. */
+const MAX_VALUE = 1 << 20
+const MAX_TOTAL = 16 << 20
+
+/** A line of the env file can't be understood or expanded. */
+class LineError extends UsageError {
+  /**
+   * @param {number} line
+   * @param {string} message
+   */
+  constructor(line, message) {
+    super(message)
+    this.line = line
+  }
+}
 
 export class Variables {
   /** @type {Map<string, string | undefined>} */
   #ofProcess
 
   /**
-   * The file is often shared with an application, so a value that can't be expanded only fails when it is used.
-   * @type {Map<string, string | UsageError>}
+   * The file is often shared with an application, so a line that is invalid only fails when its variable is used.
+   * @type {Map<string, string | LineError>}
    */
   #ofFile = new Map()
+
+  /**
+   * Why `.env` can't be read, if it can't.
+   * @type {string | undefined}
+   */
+  #unreadable
+
+  /** The characters that references have inserted into the file that is being expanded. */
+  #inserted = 0
 
   /** @param {Record<string, string | undefined>} ofProcess */
   constructor(ofProcess) {
@@ -36,10 +57,45 @@ export class Variables {
    */
   read(file) {
     try {
-      this.#addLines(readFileSync(file, 'utf8').replace(/^\uFEFF/, '').replaceAll('\r\n', '\n'))
+      this.#addLines(file)
     } catch (error) {
-      throw new UsageError(`cannot read the variables in ${file}: ${/** @type {Error} */ (error).message}`)
+      throw new UsageError(`cannot read the variables in \`${file}\`: ${/** @type {Error} */ (error).message}`)
     }
+  }
+
+  /**
+   * Like `read`, for `.env`. It may be for the application's eyes only, so a failure waits until a variable is needed.
+   * @param {string} file
+   */
+  readDefault(file) {
+    try {
+      if (!statSync(file).isFile()) throw new Error('it is not a regular file')
+      this.#addLines(file)
+    } catch (error) {
+      this.#unreadable = `cannot read the variables in \`${file}\`: ${/** @type {Error} */ (error).message}`
+    }
+  }
+
+  /** Says which variables of the env file the process doesn't get, if there are any. */
+  warning() {
+    if (this.#unreadable !== undefined) return `${this.#unreadable}; continuing without them`
+    const missing = [...this.#ofFile].filter(([name]) => !this.#ofProcess.has(name))
+    const lines = new Set(missing.flatMap(([, value]) => (value instanceof LineError ? [value.line] : [])))
+    if (lines.size === 0) return undefined
+    const listed = [...lines].sort((a, b) => a - b).join(', ')
+    return `ignoring the lines of the env file that cannot be understood or expanded: ${listed}`
+  }
+
+  /**
+   * Like `get`, for a variable that the settings name. Also fails if only an unreadable file could have it.
+   * @param {string} name
+   */
+  getNeeded(name) {
+    const value = this.get(name)
+    if (value === undefined && this.#unreadable !== undefined) {
+      throw new UsageError(`its variable is not in the environment, and jobq ${this.#unreadable}`)
+    }
+    return value
   }
 
   /** @param {string} name */
@@ -57,7 +113,7 @@ export class Variables {
     return value
   }
 
-  /** Returns the variables that only the env file sets, except for those that can't be expanded. */
+  /** Returns the variables that only the env file sets, except for those whose lines are invalid. */
   added() {
     const entries = [...this.#ofFile].filter(([name, value]) => typeof value === 'string' && !this.#ofProcess.has(name))
     return Object.fromEntries(entries)
@@ -72,56 +128,69 @@ export class Variables {
    * @param {string} text
    */
   expand(text) {
-    return text.replace(REFERENCE, (written, name, fallback) => {
-      if (written === '$${') return '${'
-      if (name === undefined) {
-        throw new UsageError(
-          '`${` must begin `${NAME}` or `${NAME:-default}`; write `$${` for the characters themselves',
-        )
-      }
-      const value = this.get(name)
-      if (fallback !== undefined) return value || fallback
-      if (value === undefined) throw new UsageError(`the variable ${name} is not set`)
-      return value
-    })
-  }
-
-  /** @param {string} text */
-  #addLines(text) {
-    let position = skipBlankLines(text, 0)
-    while (position < text.length) {
-      ASSIGNMENT.lastIndex = position
-      const groups = ASSIGNMENT.exec(text)?.groups
-      if (groups === undefined) {
-        const line = text.slice(0, position).split('\n').length
-        throw new Error(`line ${line} is not NAME=value, or its quotes don't match`)
-      }
-      const { name, single, double, bare } = groups
-      const unescaped = double?.replace(/\\(.)/gs, (written, character) => ESCAPES[character] ?? written)
-      this.#ofFile.set(name, single ?? this.#expandLine(name, unescaped ?? bare.trim()))
-      position = skipBlankLines(text, ASSIGNMENT.lastIndex)
+    const parts = []
+    let inserted = 0
+    let end = 0
+    for (const { 0: written, 1: name, 2: fallback, index } of text.matchAll(REFERENCE)) {
+      const value = written === '$${' ? '${' : this.#resolve(name, fallback)
+      inserted += value.length
+      if (inserted > MAX_VALUE) throw new UsageError('the value is larger than 1 MiB')
+      parts.push(text.slice(end, index), value)
+      end = index + written.length
     }
+    if (this.#inserted + inserted > MAX_TOTAL) {
+      throw new UsageError('the references in this file add up to more than 16 MiB')
+    }
+    this.#inserted += inserted
+    return parts.join('') + text.slice(end)
   }
 
   /**
-   * @param {string} name
-   * @param {string} value
+   * @param {string | undefined} name
+   * @param {string | undefined} fallback
    */
-  #expandLine(name, value) {
+  #resolve(name, fallback) {
+    if (name === undefined) {
+      throw new UsageError('`${` must begin `${NAME}` or `${NAME:-default}`; write `$${` for the characters themselves')
+    }
+    const value = this.getNeeded(name)
+    if (fallback !== undefined) return value || fallback
+    if (value === undefined) throw new UsageError(`the variable ${name} is not set`)
+    return value
+  }
+
+  /** @param {string} file */
+  #addLines(file) {
+    const { text, hasInvalidBytes } = readLossyText(file, MAX_FILE_MEBIBYTES)
+    if (text === '' && statSync(file).isFIFO()) {
+      throw new Error('the pipe is empty; Node reads it first, unless you run `node -- node_modules/.bin/jobq-sdk …`')
+    }
+    const lines = text.replaceAll(text.includes('\n') ? '\r\n' : '\r', '\n')
+    const statements = parseStatements(lines).filter(({ name }) => name !== '')
+    if (text.includes('\0') && statements.every(({ flaw }) => flaw !== undefined)) {
+      throw new Error('it is not UTF-8 text; save it as UTF-8')
+    }
+
+    for (const statement of statements) {
+      if (!replacesValue(statement) && this.#ofFile.has(statement.name)) continue
+      if (hasInvalidBytes && statement.value.includes('\uFFFD')) statement.flaw ??= FLAWS.notText
+      this.#ofFile.set(statement.name, this.#valueOf(statement, file))
+    }
+    this.#inserted = 0
+  }
+
+  /**
+   * @param {import('./env-syntax.js').Statement} statement
+   * @param {string} file
+   */
+  #valueOf({ line, name, value, isLiteral, flaw }, file) {
+    const place = `${name} on line ${line} of \`${file}\``
+    if (flaw !== undefined) return new LineError(line, `${place} ${flaw}`)
     try {
-      return this.expand(value)
+      return isLiteral ? value : this.expand(value)
     } catch (error) {
-      return new UsageError(`${name} in the env file cannot be expanded: ${/** @type {Error} */ (error).message}`)
+      if (error instanceof LineError) return error
+      return new LineError(line, `${place} cannot be expanded: ${/** @type {Error} */ (error).message}`)
     }
   }
-}
-
-/**
- * @param {string} text
- * @param {number} position
- */
-function skipBlankLines(text, position) {
-  BLANK_LINES.lastIndex = position
-  BLANK_LINES.exec(text)
-  return BLANK_LINES.lastIndex
 }

@@ -7,7 +7,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from .text_file import read_text
 from .variables import UsageError, Variables
+
+_MAX_SETTINGS_MEBIBYTES = 4
+_MAX_SECRET_MEBIBYTES = 1
 
 # The overrides that would change what a worker runs, or what it gives its handlers.
 _OVERRIDE = re.compile(r"JOBQ_(JOBS|GRANTS)__.+__(HANDLER|GRANTS|ENV|SECRETS|DIRS)(__|$)", re.IGNORECASE)
@@ -21,12 +25,15 @@ class Project:
         default_env_file = Path(config or os.environ.get("JOBQ_CONFIG") or "jobq.toml").with_name(".env")
         if env_file:
             self._variables.read(Path(env_file))
-        if env_file is None and os.path.lexists(default_env_file) and not default_env_file.is_dir():
-            self._variables.read(default_env_file)
+        if env_file is None and os.path.lexists(default_env_file) and not os.path.isdir(default_env_file):
+            self._variables.read_default(default_env_file)
 
         named = config or self._variables.get("JOBQ_CONFIG")
         self.file = Path(named or "jobq.toml")
         self._settings = _read_settings(self.file) if named or self.file.exists() else {}
+
+        # The client reads this itself, and would connect without a token if its line were invalid.
+        self._variables.get("JOBQ_TOKEN")
 
         for name in self._variables.names():
             if _OVERRIDE.match(name):
@@ -38,6 +45,10 @@ class Project:
         if self._env_file and self._variables.in_file("JOBQ_URL") not in (None, url):
             raise UsageError(f"JOBQ_URL has one value in the environment, and another in {self._env_file}: unset it")
         return url
+
+    def warning(self) -> str | None:
+        """Says which variables of the env file the process doesn't get, if there are any."""
+        return self._variables.warning()
 
     def external_types(self) -> list[str]:
         tables = self._settings.get("jobs", {}).items()
@@ -90,12 +101,13 @@ class Project:
     def _read_secret(self, name: str, source: dict[str, Any], type: str) -> str:
         secret = f"the secret `{name}` of `{type}`"
         if "file" in source:
+            path = self._path_of(source["file"], type)
             try:
-                return re.sub(r"\r?\n\Z", "", self._path_of(source["file"], type).read_bytes().decode())
-            except OSError as error:
-                raise UsageError(f"{secret} cannot be read: {error}") from None
+                return re.sub(r"\r?\n\Z", "", read_text(path, _MAX_SECRET_MEBIBYTES))
+            except (OSError, ValueError) as error:
+                raise UsageError(f"{secret} cannot be read from {path}: {error}") from None
         # The message omits the variable's name, in case the secret itself was written in its place.
-        value = self._variables.get(self._expand(source.get("env"), type))
+        value = self._variables.get_needed(self._expand(source.get("env"), type))
         if not value:
             raise UsageError(f"{secret} is not set: set its variable in the environment or in .env")
         return value
@@ -114,6 +126,6 @@ class Project:
 
 def _read_settings(file: Path) -> dict[str, Any]:
     try:
-        return tomllib.loads(file.read_text("utf-8-sig"))
+        return tomllib.loads(read_text(file, _MAX_SETTINGS_MEBIBYTES))
     except (OSError, ValueError) as error:
         raise UsageError(f"cannot read {file}: {error}") from None

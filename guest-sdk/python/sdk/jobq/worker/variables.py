@@ -7,31 +7,72 @@ import re
 from collections.abc import Mapping
 from pathlib import Path
 
+from .env_syntax import Flaw, Statement, parse_statements
+from .text_file import INVALID_BYTE, read_lossy_text
+
 _REFERENCE = re.compile(r"\$\$\{|\$\{(?:([A-Za-z_]\w*)(?::-((?:(?!\$\{)[^}])*))?\})?", re.ASCII)
-_BLANK_LINES = re.compile(r"(?:\s|#[^\n]*)*")
-_NAME = r"(?:export )?[ \t]*(?P<name>[\w.-]+)[ \t]*="
-_QUOTED = r"""[ \t]*(?:'(?P<single>[^']*)'|"(?P<double>(?:[^"\\]|\\.)*)")[ \t]*(?:#[^\n]*)?"""
-_BARE = r"""(?![ \t]*['"])(?P<bare>[^\n]*?)(?:[ \t]#[^\n]*)?"""
-_ASSIGNMENT = re.compile(rf"{_NAME}(?:{_QUOTED}|{_BARE})(?:\n|\Z)", re.ASCII | re.DOTALL)
-_ESCAPES = {"n": "\n", "r": "\r", "t": "\t", '"': '"', "\\": "\\"}
+
+_MAX_FILE_MEBIBYTES = 1
+
+# The most characters that references may insert into one value, and into all the values of one file.
+_MAX_VALUE = 1 << 20
+_MAX_TOTAL = 16 << 20
 
 
 class UsageError(Exception):
     """A problem with the command line or the application."""
 
 
+class _LineError(UsageError):
+    """A line of the env file can't be understood or expanded."""
+
+    def __init__(self, line: int, message: str) -> None:
+        super().__init__(message)
+        self.line = line
+
+
 class Variables:
     def __init__(self, of_process: Mapping[str, str]) -> None:
         self._of_process = dict(of_process)
-        # The file is often shared with an application, so a value that can't be expanded only fails when it is used.
-        self._of_file: dict[str, str | UsageError] = {}
+        # The file is often shared with an application, so a line that is invalid only fails when its variable is used.
+        self._of_file: dict[str, str | _LineError] = {}
+        # Why `.env` can't be read, if it can't.
+        self._unreadable: str | None = None
+        # The characters that references have inserted into the file that is being expanded.
+        self._inserted = 0
 
     def read(self, file: Path) -> None:
         """Adds the variables of an env file. They don't replace those of the process."""
         try:
-            self._add_lines(file.read_bytes().decode("utf-8-sig").replace("\r\n", "\n"))
+            self._add_lines(file)
         except (OSError, ValueError) as error:
-            raise UsageError(f"cannot read the variables in {file}: {error}") from None
+            raise UsageError(f"cannot read the variables in `{file}`: {error}") from None
+
+    def read_default(self, file: Path) -> None:
+        """Like `read`, for `.env`. It may be for the application's eyes only, so a failure waits until it matters."""
+        try:
+            if not file.is_file():
+                raise ValueError("it is not a regular file")
+            self._add_lines(file)
+        except (OSError, ValueError) as error:
+            self._unreadable = f"cannot read the variables in `{file}`: {error}"
+
+    def warning(self) -> str | None:
+        """Says which variables of the env file the process doesn't get, if there are any."""
+        if self._unreadable is not None:
+            return f"{self._unreadable}; continuing without them"
+        missing = (value for name, value in self._of_file.items() if name not in self._of_process)
+        lines = sorted({value.line for value in missing if isinstance(value, _LineError)})
+        if not lines:
+            return None
+        return f"ignoring the lines of the env file that cannot be understood or expanded: {', '.join(map(str, lines))}"
+
+    def get_needed(self, name: str) -> str | None:
+        """Like `get`, for a variable that the settings name. Also fails if only an unreadable file could have it."""
+        value = self.get(name)
+        if value is None and self._unreadable is not None:
+            raise UsageError(f"its variable is not in the environment, and jobq {self._unreadable}")
+        return value
 
     def get(self, name: str) -> str | None:
         return self._of_process[name] if name in self._of_process else self.in_file(name)
@@ -40,20 +81,33 @@ class Variables:
         """Returns the value that the env file gives a variable, even if the process has another."""
         value = self._of_file.get(name)
         if isinstance(value, UsageError):
-            raise value
+            raise value.with_traceback(None)
         return value
 
     def added(self) -> dict[str, str]:
-        """Returns the variables that only the env file sets, except for those that can't be expanded."""
-        entries = self._of_file.items()
-        return {name: value for name, value in entries if isinstance(value, str) and name not in self._of_process}
+        """Returns the variables that only the env file sets, except for those whose lines are invalid."""
+        entries = [(name, value) for name, value in self._of_file.items() if name not in self._of_process]
+        return {name: value for name, value in entries if isinstance(value, str) and "\0" not in value}
 
     def names(self) -> list[str]:
         return [*self._of_process, *self._of_file]
 
     def expand(self, text: str) -> str:
         """Replaces each `${NAME}` and `${NAME:-default}`, and each `$${` with `${`."""
-        return _REFERENCE.sub(self._resolve, text)
+        parts = []
+        inserted = 0
+        end = 0
+        for reference in _REFERENCE.finditer(text):
+            value = self._resolve(reference)
+            inserted += len(value)
+            if inserted > _MAX_VALUE:
+                raise UsageError("the value is larger than 1 MiB")
+            parts += [text[end : reference.start()], value]
+            end = reference.end()
+        if self._inserted + inserted > _MAX_TOTAL:
+            raise UsageError("the references in this file add up to more than 16 MiB")
+        self._inserted += inserted
+        return "".join(parts) + text[end:]
 
     def _resolve(self, reference: re.Match[str]) -> str:
         name, default = reference.groups()
@@ -63,36 +117,34 @@ class Variables:
             raise UsageError(
                 "`${` must begin `${NAME}` or `${NAME:-default}`; write `$${` for the characters themselves"
             )
-        value = self.get(name)
+        value = self.get_needed(name)
         if default is not None:
             return value or default
         if value is None:
             raise UsageError(f"the variable {name} is not set")
         return value
 
-    def _add_lines(self, text: str) -> None:
-        position = _skip_blank_lines(text, 0)
-        while position < len(text):
-            assignment = _ASSIGNMENT.match(text, position)
-            if assignment is None:
-                line = text.count("\n", 0, position) + 1
-                raise ValueError(f"line {line} is not NAME=value, or its quotes don't match")
-            self._of_file[assignment["name"]] = self._value_of(assignment)
-            position = _skip_blank_lines(text, assignment.end())
+    def _add_lines(self, file: Path) -> None:
+        text = read_lossy_text(file, _MAX_FILE_MEBIBYTES)
+        lines = text.replace("\r\n" if "\n" in text else "\r", "\n")
+        statements = [statement for statement in parse_statements(lines) if statement.name]
+        if "\0" in text and all(statement.flaw for statement in statements):
+            raise ValueError("it is not UTF-8 text; save it as UTF-8")
 
-    def _value_of(self, assignment: re.Match[str]) -> str | UsageError:
-        if assignment["single"] is not None:
-            return assignment["single"]
-        if assignment["double"] is not None:
-            value = re.sub(r"(?s)\\(.)", lambda escape: _ESCAPES.get(escape[1], escape[0]), assignment["double"])
-        else:
-            value = assignment["bare"].strip()
+        for statement in statements:
+            if statement.replaces_value() or statement.name not in self._of_file:
+                self._of_file[statement.name] = self._value_of(statement, file)
+        self._inserted = 0
+
+    def _value_of(self, statement: Statement, file: Path) -> str | _LineError:
+        place = f"{statement.name} on line {statement.line} of `{file}`"
+        if statement.flaw is not None:
+            return _LineError(statement.line, f"{place} {statement.flaw.value}")
+        if INVALID_BYTE.search(statement.value):
+            return _LineError(statement.line, f"{place} {Flaw.NOT_TEXT.value}")
         try:
-            return self.expand(value)
+            return statement.value if statement.is_literal else self.expand(statement.value)
+        except _LineError as error:
+            return error
         except UsageError as error:
-            return UsageError(f"{assignment['name']} in the env file cannot be expanded: {error}")
-
-
-def _skip_blank_lines(text: str, position: int) -> int:
-    blank = _BLANK_LINES.match(text, position)
-    return blank.end() if blank else position
+            return _LineError(statement.line, f"{place} cannot be expanded: {error}")

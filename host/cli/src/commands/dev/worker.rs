@@ -1,10 +1,10 @@
 //! Runs an application's external handlers in its own worker, and replaces that when anything that it uses changes.
 
-use jobq_config::{EnvFile, SecretSource};
+use jobq_config::{EnvFile, SecretSource, TextFile, Variables};
 use serde_json::Value;
-use std::fs;
 use std::path::Path;
 use std::path::{self, PathBuf};
+use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
@@ -30,10 +30,12 @@ struct Inputs {
     job_types: Vec<String>,
     settings_file: Option<PathBuf>,
     env_file: EnvFile,
+    /// The variables, if they came from a pipe, which the worker can't read again.
+    streamed: Option<Variables>,
     /// The tables of these types. The worker reads them itself, as it does in production.
     tables: Vec<Value>,
     /// The contents of the env file, and of the files that hold these types' secrets.
-    files: Vec<Option<Vec<u8>>>,
+    files: Vec<Option<TextFile>>,
     url: Option<String>,
     grace: Duration,
     sources: Sources,
@@ -105,12 +107,7 @@ fn start<'a>(
     if let Some(file) = &inputs.settings_file {
         command.arg("--config").arg(path::absolute(file)?);
     }
-    match &inputs.env_file {
-        EnvFile::Default(file) if !file.is_file() => {}
-        EnvFile::Default(file) | EnvFile::Named(file) => _ = command.arg("--env-file").arg(path::absolute(file)?),
-        // Node looks at this flag too, and refuses an empty value.
-        EnvFile::None => _ = command.arg("--env-file=/dev/null"),
-    }
+    inputs.pass_variables(&mut command)?;
     command.args(["--dev", "--grace", &format!("{}ms", inputs.grace.as_millis()), "--"]).args(&inputs.job_types);
     // Whatever JOBQ_URL says, the jobs of another daemon must never run on code that is being edited.
     command.env("JOBQ_URL", url);
@@ -136,13 +133,35 @@ impl Inputs {
         Some(Self {
             settings_file: settings.file.clone(),
             env_file: env_file.clone(),
+            streamed: matches!(env_file, EnvFile::Stream(_)).then(|| settings.variables.clone()),
             tables: job_types.iter().map(|job_type| written["jobs"][job_type].clone()).collect(),
-            files: files.map(|file| fs::read(file).ok()).collect(),
+            files: files.map(|file| TextFile::read(file, EnvFile::MAX_BYTES).ok()).collect(),
             job_types,
             url,
             grace: settings.worker.shutdown_grace,
             sources,
         })
+    }
+
+    /// Gives a worker's `command` the daemon's env file.
+    fn pass_variables(&self, command: &mut Command) -> anyhow::Result<()> {
+        match &self.env_file {
+            // The worker would refuse to start without a file that is named.
+            EnvFile::Default(file)
+                if !file.is_file() || Variables::default().with_file(self.env_file.clone())?.unreadable().is_some() => {
+            }
+            EnvFile::Default(file) | EnvFile::Named(file) => _ = command.arg("--env-file").arg(path::absolute(file)?),
+            // Node looks at this flag too, and refuses an empty value.
+            EnvFile::None | EnvFile::Stream(_) => _ = command.arg("--env-file=/dev/null"),
+        }
+        let Some(variables) = &self.streamed else { return Ok(()) };
+        for name in variables.names() {
+            match variables.get(name) {
+                Ok(value) => _ = command.env(name, value.unwrap_or_default()),
+                Err(error) => print_stderr(format!("warning: the worker doesn't get a variable: {error}")),
+            }
+        }
+        Ok(())
     }
 
     fn print_changed_file(&self, old: &Self, root: &Path) {
