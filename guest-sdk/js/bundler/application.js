@@ -34,7 +34,8 @@ export class Application {
   /** Returns the locales of `jobq.locales` in canonical form. */
   locales() {
     try {
-      const { locales = [], ...unknown } = JSON.parse(readFileSync(this.manifest, 'utf8')).jobq ?? {}
+      // Like npm, `TextDecoder` skips a byte order mark.
+      const { locales = [], ...unknown } = JSON.parse(new TextDecoder().decode(readFileSync(this.manifest))).jobq ?? {}
       const [unknownName] = Object.keys(unknown)
       if (unknownName !== undefined) {
         throw new Error(`\`jobq.${unknownName}\` is not a setting; expected \`jobq.locales\``)

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use bytesize::ByteSize;
 use jobq_queue::Digest;
+use jobq_sandbox::plugins;
 use serde::{Deserialize, Serialize};
 
 use super::origin::{STAGING_DIR, is_built, record_component, staging_path};
@@ -42,10 +43,10 @@ impl Built {
     /// Stages the compiler's `output` as the next version of the plugin `file`. Refuses to replace a file that a build
     /// hasn't written, because it may be the only copy.
     pub(crate) fn stage_component(output: &Path, file: PathBuf) -> anyhow::Result<Self> {
-        let code = fs::read(output).with_context(|| format!("cannot read `{}`", output.display()))?;
-        let old_code = fs::read(&file).ok();
+        let code = plugins::read(output).map_err(|error| Failure::new(Code::Problems, error.to_string()))?;
+        let old_code = plugins::read(&file).ok();
         let changed = old_code.as_ref() != Some(&code);
-        if changed && old_code.is_some() && !is_built(&file) {
+        if changed && file.exists() && !is_built(&file) {
             let message = format!("`{}` wasn't built here, so it won't be replaced", file.display());
             return Err(Failure::new(Code::Conflict, message).hint("delete that file, or rename the handler").into());
         }

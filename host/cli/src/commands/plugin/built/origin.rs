@@ -6,13 +6,16 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use jobq_daemon::preflight::is_bundle;
+use jobq_sandbox::plugins;
 use sha2::{Digest as _, Sha256};
+
+use crate::commands::plugin::project::read_gitignore;
 
 /// The directory of jobq's own files, in the plugin directory.
 pub(super) const STAGING_DIR: &str = ".staged";
 
 /// The line that starts jobq's part of `.gitignore`.
-const HEADER: &str = "# jobq builds these files, and rewrites this list.\n";
+const HEADER: &str = "# jobq builds these files, and rewrites this list.";
 
 /// Returns the path in the staging directory that has the name of the plugin `file`, followed by `suffix`.
 pub(super) fn staging_path(file: &Path, suffix: &str) -> PathBuf {
@@ -29,7 +32,7 @@ pub(crate) fn is_built(file: &Path) -> bool {
 /// project that has built it keeps its digest.
 fn is_recorded(file: &Path) -> bool {
     let Ok(record) = fs::read_to_string(record_of(file)) else { return false };
-    let Ok(code) = fs::read(file) else { return false };
+    let Ok(code) = plugins::read(file) else { return false };
     record.contains(&digest(&code))
 }
 
@@ -58,13 +61,33 @@ pub(crate) fn ignore_built(dir: &Path, coming: impl IntoIterator<Item = String>)
     names.insert(format!("{STAGING_DIR}/"));
 
     let file = dir.join(".gitignore");
-    let old = fs::read_to_string(&file).unwrap_or_default();
-    let own_lines = old.split(HEADER).next().unwrap_or_default();
-    if own_lines.is_empty() {
+    let old = read_gitignore(&file)?;
+    let own_lines =
+        old.split_inclusive(|byte| *byte == b'\n').take_while(|line| line.trim_ascii() != HEADER.as_bytes());
+    let mut new: Vec<u8> = own_lines.flatten().copied().collect();
+    if new.is_empty() {
         names.insert(".gitignore".to_owned());
+    } else if !new.ends_with(b"\n") {
+        new.push(b'\n');
     }
-    let mut new: String = own_lines.lines().map(|line| format!("{line}\n")).collect();
-    new += HEADER;
-    new.extend(names.iter().map(|name| format!("/{name}\n")));
+    new.extend(format!("{HEADER}\n").bytes());
+    for name in names {
+        new.extend(format!("/{name}\n").bytes());
+    }
     if new == old { Ok(()) } else { fs::write(file, new) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_users_own_lines_are_kept_byte_for_byte() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join(".gitignore");
+        let own: &[u8] = b"# caf\xe9\r\n*.log\r\n";
+        fs::write(&file, [own, HEADER.as_bytes(), b"\r\n/old.js\r\n"].concat()).unwrap();
+        ignore_built(dir.path(), ["new.js".to_owned()]).unwrap();
+        assert_eq!(fs::read(&file).unwrap(), [own, HEADER.as_bytes(), b"\n/.staged/\n/new.js\n"].concat());
+    }
 }

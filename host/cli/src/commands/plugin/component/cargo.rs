@@ -5,6 +5,7 @@ use std::process::{Command, Stdio};
 use std::{env, fs};
 
 use anyhow::Context as _;
+use jobq_config::TextFile;
 use serde::Deserialize;
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, TableLike, value};
 use walkdir::WalkDir;
@@ -12,7 +13,7 @@ use walkdir::WalkDir;
 use super::sdk::Sdk;
 use super::source_dir::SourceDir;
 use crate::commands::plugin::project::template::RUST_SDK;
-use crate::commands::plugin::project::{add_rust_target, ignore_in_git, is_generated, require};
+use crate::commands::plugin::project::{add_rust_target, ignore_in_git, is_generated, read_source, require};
 use crate::exit::{Code, Failure};
 
 pub(crate) const MANIFEST: &str = "Cargo.toml";
@@ -49,7 +50,7 @@ pub(crate) enum Kind {
 impl Kind {
     /// Returns `None` unless `dir` is a package with such a target.
     pub(super) fn of(dir: &Path) -> Option<Self> {
-        let text = fs::read_to_string(dir.join(MANIFEST)).ok()?;
+        let text = read_source(&dir.join(MANIFEST)).ok()?.into_lossy_text();
         // Building a broken manifest reports the mistake. Skipping it would leave the handler's old version in place.
         let Ok(manifest) = text.parse::<DocumentMut>() else { return Some(Self::Handler) };
         if lists(lookup(&manifest, &["lib", "crate-type"]), "cdylib") {
@@ -201,7 +202,8 @@ fn rustflags(dir: &Path, target: &str) -> anyhow::Result<String> {
 
 fn read_manifest(dir: &Path) -> anyhow::Result<DocumentMut> {
     let file = dir.join(MANIFEST);
-    let text = fs::read_to_string(&file).with_context(|| format!("cannot read `{}`", file.display()))?;
+    let text = read_source(&file).and_then(TextFile::into_text);
+    let text = text.with_context(|| format!("cannot read `{}`", file.display()))?;
     let invalid = |error| Failure::new(Code::Problems, format!("`{}` is invalid: {error}", file.display()));
     Ok(text.parse().map_err(invalid)?)
 }

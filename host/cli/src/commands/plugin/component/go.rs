@@ -5,12 +5,13 @@ use std::process::Stdio;
 use std::{fs, io};
 
 use anyhow::Context as _;
+use jobq_config::TextFile;
 
 use super::sdk::Sdk;
 use super::source_dir::SourceDir;
 use crate::commands::plugin::application::is_hidden_or_shared;
 use crate::commands::plugin::project::template::{self, GO_SDK};
-use crate::commands::plugin::project::{go_command, state_dir};
+use crate::commands::plugin::project::{go_command, read_source, state_dir};
 use crate::exit::{Code, Failure};
 
 pub(crate) const MANIFEST: &str = "go.mod";
@@ -94,7 +95,7 @@ impl Module {
     /// Returns the argument of a line of `go.mod`, such as `module`.
     fn directive(&self, name: &str) -> anyhow::Result<Option<String>> {
         let file = self.root.join(MANIFEST);
-        match fs::read_to_string(&file) {
+        match read_source(&file).and_then(TextFile::into_text) {
             Ok(text) => Ok(argument_of(name, &text).map(|argument| argument.trim_matches('"').to_owned())),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 let message = format!("there is no {MANIFEST} in or above `{}`", self.root.display());
@@ -147,7 +148,7 @@ pub(super) fn is_main_package(dir: &Path) -> bool {
     let is_source = |name: &str| name.ends_with(".go") && !name.ends_with("_test.go") && !is_hidden_or_shared(name);
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     let sources = entries.filter(|entry| is_source(&entry.file_name().to_string_lossy()));
-    let mut texts = sources.filter_map(|entry| fs::read_to_string(entry.path()).ok());
+    let mut texts = sources.filter_map(|entry| read_source(&entry.path()).ok()).map(TextFile::into_lossy_text);
     // By convention, the tag `ignore` marks a program for `go generate`, which sits beside a library.
     texts
         .any(|text| argument_of("package", &text) == Some("main") && argument_of("//go:build", &text) != Some("ignore"))
@@ -157,4 +158,16 @@ pub(super) fn is_main_package(dir: &Path) -> bool {
 fn argument_of<'a>(keyword: &str, text: &'a str) -> Option<&'a str> {
     let line = text.lines().find(|line| line.split_whitespace().next() == Some(keyword))?;
     line.split_whitespace().nth(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_byte_order_mark_does_not_hide_a_handler() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("main.go"), "\u{feff}package main\r\n").unwrap();
+        assert!(is_main_package(dir.path()));
+    }
 }
