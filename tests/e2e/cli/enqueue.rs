@@ -218,14 +218,6 @@ fn the_error_of_a_guest_cannot_control_the_terminal() {
 }
 
 #[test]
-fn an_endless_payload_is_refused() {
-    let project = TestProject::new("");
-    let output = project.jobq(&["enqueue", "echo", "@/dev/zero", "--force"]);
-    assert_eq!(output.code, 2, "{output:?}");
-    assert!(output.stderr.contains("bytes that any queue allows"), "{output:?}");
-}
-
-#[test]
 fn the_payload_0_is_not_taken_for_a_timeout() {
     let project = TestProject::new("");
     let _daemon = project.plugin("echo", "echo").daemon();

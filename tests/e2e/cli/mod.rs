@@ -20,6 +20,7 @@ mod follow;
 mod full_disk;
 mod import;
 mod init;
+mod input_files;
 mod json;
 mod key_scope;
 mod libpq;

@@ -55,7 +55,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         at: args.at.clone(),
         r#in: args.delay.clone(),
         priority: args.priority,
-        payload: args.payload.as_deref().map(read_json_payload).transpose()?,
+        payload: args.payload.as_deref().map(|payload| read_json_payload(payload, context)).transpose()?,
         max_attempts: args.max_attempts,
         timeout: args.timeout.clone(),
         group: args.group.clone(),

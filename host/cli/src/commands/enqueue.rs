@@ -11,12 +11,17 @@ use jobq_queue::{Priority, TraceParent};
 use serde_json::value::RawValue;
 
 use super::wait::{self, OnLoadError};
-use crate::args::input::{read_file, read_json_payload};
+use crate::args::input::{LineLimits, STDIN, filled_lines, name_of, read_json_payload, read_lines};
 use crate::args::parse;
 use crate::client::{Call, Refusal};
 use crate::context::{Access, Context};
 use crate::exit::{Code, Failure};
 use crate::print::output::{self, print_stderr};
+
+/// The limits of `--bulk`, whose jobs are all in memory at once.
+const BULK_LIMITS: LineLimits = LineLimits { bytes: 256 << 20, lines: 5_000_000 };
+
+const EXPECTED_LINES: &str = "expected one JSON object per line, such as {\"type\": \"send_email\", \"payload\": {}}";
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -131,7 +136,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     if let Some(hint) = hint_for_misplaced_timeout() {
         return Err(Failure::usage("a timeout for `--wait` must follow a `=`").hint(hint).into());
     }
-    let payload = read_json_payload(args.payload.as_deref().unwrap_or("{}"))?;
+    let payload = read_json_payload(args.payload.as_deref().unwrap_or("{}"), context)?;
     let fields = args.options.fields(args.job_type.unwrap_or_default(), payload)?;
     let call = Call::post("/v1/jobs").query("force", args.force).query("notes", true).keyed().json(&fields)?;
 
@@ -201,15 +206,23 @@ impl Options {
 }
 
 fn bulk(file: &Path, force: bool, context: &Context) -> anyhow::Result<Code> {
-    let lines = Bytes::from(read_file(file)?);
+    let text = read_lines(file, &BULK_LIMITS)?;
+    if filled_lines(&text).next().is_none() {
+        if file != STDIN {
+            return Err(Failure::usage(format!("{} has no jobs", name_of(file))).hint(EXPECTED_LINES).into());
+        }
+        // The command before it in a pipeline may have found nothing to do.
+        print_stderr("nothing was added: standard input has no jobs");
+        return Ok(Code::Ok);
+    }
+
+    let lines = Bytes::from(text);
     let call = Call::post("/v1/jobs/bulk").query("force", force).keyed().body("application/x-ndjson", lines.clone());
     let EnqueuedJobs { jobs } = context
         .call(Access::Create, async |client| client.send(call).await)
         .map_err(|error| with_line_numbers(error, file, &lines))?;
 
-    if !jobs.is_empty() {
-        output::many(context.format(), &jobs, || jobs.iter().map(|job| &*job.id).collect::<Vec<_>>().join("\n"))?;
-    }
+    output::many(context.format(), &jobs, || jobs.iter().map(|job| &*job.id).collect::<Vec<_>>().join("\n"))?;
     let duplicates = jobs.iter().filter(|job| !job.added && !job.replaced).count();
     if duplicates > 0 {
         let all = jobs.len();
@@ -221,9 +234,8 @@ fn bulk(file: &Path, force: bool, context: &Context) -> anyhow::Result<Code> {
 /// If `error` is about invalid jobs, lists them by their place in `file`, which has these `lines`.
 fn with_line_numbers(error: anyhow::Error, file: &Path, lines: &[u8]) -> anyhow::Error {
     let Some(refusal) = Refusal::behind(&error).filter(|refusal| !refusal.errors.is_empty()) else { return error };
-    let numbered = lines.split(|byte| *byte == b'\n').zip(1..);
     let numbers: Vec<usize> =
-        numbered.filter(|(line, _)| !line.trim_ascii().is_empty()).map(|(_, number)| number).collect();
+        filled_lines(str::from_utf8(lines).unwrap_or_default()).map(|(number, _)| number).collect();
 
     let mut message = format!("nothing was added: `{}` has invalid lines:", file.display());
     for job in &refusal.errors {
@@ -232,6 +244,5 @@ fn with_line_numbers(error: anyhow::Error, file: &Path, lines: &[u8]) -> anyhow:
     if refusal.errors.len() == MAX_ERRORS {
         message += "\n  later lines weren't checked";
     }
-    let hint = "expected one JSON object per line, such as {\"type\": \"send_email\", \"payload\": {}}";
-    Failure::usage(message).hint(hint).into()
+    Failure::usage(message).hint(EXPECTED_LINES).into()
 }

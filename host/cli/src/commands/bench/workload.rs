@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use jobq_config::Settings;
+use jobq_config::{MAX_PAYLOAD, Settings};
 use jobq_queue::{JobType, Payload};
-use jobq_sandbox::plugins::extension_of;
+use jobq_sandbox::plugins::{self, LoadFileError, extension_of};
 
 use crate::args::input::read_payload;
 use crate::bench::{Workload, filler};
@@ -36,8 +36,11 @@ impl WorkloadArgs {
     pub(super) fn read(&self, settings: &Settings) -> anyhow::Result<Workload> {
         let payload = self.payload(settings)?;
         let Some(path) = &self.plugin else { return Workload::noop(payload) };
-        let plugin = std::fs::read(path).map_err(|error| {
-            Failure::new(Code::NotFound, format!("cannot read the plugin `{}`: {error}", path.display()))
+        let plugin = plugins::read(path).map_err(|error| match error {
+            LoadFileError::Unreadable { source, .. } => {
+                Failure::new(Code::NotFound, format!("cannot read the plugin `{}`: {source}", path.display()))
+            }
+            error => Failure::new(Code::Problems, error.to_string()),
         })?;
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
         let job_type = JobType::parse(self.job_type.as_deref().unwrap_or(&stem))
@@ -48,12 +51,11 @@ impl WorkloadArgs {
 
     fn payload(&self, settings: &Settings) -> anyhow::Result<Payload> {
         match &self.payload {
-            Some(argument) => {
-                let max = settings.worker.job_types.max_payload;
-                let payload = Payload::parse(read_payload(argument, max)?, max);
-                Ok(payload.map_err(|error| Failure::usage(error.to_string()))?)
-            }
+            Some(argument) => Ok(read_payload(argument, settings.worker.job_types.max_payload)?),
             None if self.payload_bytes < 2 => Err(Failure::usage("expected a payload of at least 2 bytes").into()),
+            None if self.payload_bytes > MAX_PAYLOAD => {
+                Err(Failure::usage(format!("expected a payload of at most {MAX_PAYLOAD} bytes")).into())
+            }
             None => filler(self.payload_bytes),
         }
     }

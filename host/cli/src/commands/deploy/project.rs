@@ -4,7 +4,6 @@ use jobq_config::Needs;
 use jobq_daemon::api::new_schedule::ScheduleFields;
 use jobq_daemon::api::releases::ReleaseFields;
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
 
 use anyhow::Context as _;
@@ -12,7 +11,7 @@ use jobq_config::{CEILING_KEYS, ConfigError, SANDBOX_KEYS, Settings};
 use jobq_daemon::api::deployments::DeploymentFields;
 use jobq_hosting::CodeLanguage;
 use jobq_queue::{Digest, JobType};
-use jobq_sandbox::plugins::{PluginTypes, extension_of, pin_refusal, stem};
+use jobq_sandbox::plugins::{self, PluginTypes, extension_of, pin_refusal, stem};
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value};
 
@@ -145,7 +144,7 @@ impl Project {
         if !file.exists() {
             return Err(Failure::new(Code::NotFound, format!("there is no file `{}`", file.display())).into());
         }
-        let code = fs::read(file).with_context(|| format!("cannot read `{}`", file.display()))?;
+        let code = plugins::read(file).map_err(|error| Failure::new(Code::Problems, error.to_string()))?;
         let digest = built.digest_of(file).unwrap_or_else(|| Digest::of(&code)).to_string();
         source.check_digest(job_type, &code)?;
         built.check_is_current(file, &source.settings)?;
@@ -173,7 +172,9 @@ impl SettingsFile {
                 .hint(hint)
                 .into());
         }
-        if let Some(file) = settings.variables.file().path().filter(|file| file.is_file()) {
+        if let Some(file) = settings.variables.file().path().filter(|file| file.is_file())
+            && settings.variables.unreadable().is_none()
+        {
             print_stderr(format!("using the variables in {}", file.display()));
         }
         let written = settings.as_written().context("cannot read the settings")?;

@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use jobq_config::{Environment, Exposure, Settings};
-use jobq_sandbox::plugins::PluginTypes;
+use jobq_config::{Environment, Exposure, Location, Settings};
+use jobq_sandbox::plugins::{self, LoadFileError, PluginTypes};
 use serde::Serialize;
 
 use crate::context::Context;
@@ -62,14 +62,15 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     };
 
     let file = destination(name, &settings)?;
-    let is_current = match fs::read(&file) {
-        Ok(found) if found != wasm && !args.force => {
+    let is_current = match plugins::read(&file) {
+        Ok(found) if found == wasm => true,
+        Err(LoadFileError::Unreadable { source, .. }) if source.kind() == ErrorKind::NotFound => false,
+        Ok(_) | Err(LoadFileError::TooLarge { .. }) if args.force => false,
+        Ok(_) | Err(LoadFileError::TooLarge { .. }) => {
             let failure = Failure::new(Code::Conflict, format!("`{}` exists and is different", file.display()));
             return Err(failure.hint("`--force` replaces it").into());
         }
-        Ok(found) => found == wasm,
-        Err(error) if error.kind() == ErrorKind::NotFound => false,
-        Err(error) => return Err(error).with_context(|| format!("cannot read `{}`", file.display())),
+        Err(error) => return Err(error.into()),
     };
 
     let section = if settings.resolve(name).has_table() { None } else { Some(plugin.settings()?) };
@@ -111,7 +112,12 @@ fn destination(name: &str, settings: &Settings) -> Result<PathBuf, Failure> {
 /// would reject the resulting settings.
 fn add_section(name: &str, section: &str, file: &Path, variables: &Variables) -> anyhow::Result<()> {
     let shown = file.display().to_string();
-    let old = fs::read_to_string(file).with_context(|| format!("cannot read `{shown}`"))?;
+    let old = Location::read_file(file).with_context(|| format!("cannot read `{shown}`"))?;
+    if old.is_utf16() {
+        let failure = Failure::new(Code::Conflict, format!("nothing was changed, because `{shown}` is in UTF-16"));
+        return Err(failure.hint("save it as UTF-8, and try again").into());
+    }
+    let old = old.into_text().with_context(|| format!("cannot read `{shown}`"))?;
     let addition = format!("{}\n{section}", if old.ends_with('\n') { "" } else { "\n" });
 
     let base = file.parent().unwrap_or(Path::new(""));

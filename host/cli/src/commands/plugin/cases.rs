@@ -1,6 +1,7 @@
 //! A file with one payload per line. A line that also has an expectation is a test case.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use jobq_config::suggest;
 use jobq_queue::{Payload, Signal};
@@ -11,8 +12,12 @@ use serde_json::{Number, Value};
 
 use super::attempt::Attempt;
 use super::outcomes::{JobOutcome, Outcome, Outcomes};
+use crate::args::input::{LineLimits, filled_lines, read_lines};
 use crate::exit::Failure;
 use crate::print::render;
+
+/// The limits of the file, whose cases and their results are all in memory at once.
+const LIMITS: LineLimits = LineLimits { bytes: 256 << 20, lines: 100_000 };
 
 /// The outcomes that a test case can expect. All other outcomes can occur only in a daemon.
 const OUTCOMES: [&str; 7] = ["completed", "failed", "snoozed", "trapped", "timed_out", "out_of_fuel", "out_of_memory"];
@@ -80,20 +85,24 @@ fn including_null<'de, D: serde::Deserializer<'de>>(value: D) -> Result<Option<V
     Value::deserialize(value).map(Some)
 }
 
-/// Parses all lines of `file`.
+/// Returns whether `file` is named as one with a JSON value per line.
+pub(super) fn has_extension(file: &Path) -> bool {
+    let extension = file.extension().unwrap_or_default();
+    extension.eq_ignore_ascii_case("ndjson") || extension.eq_ignore_ascii_case("jsonl")
+}
+
+/// Reads and parses all lines of a file.
 ///
 /// # Errors
-/// Fails if the file is empty or has invalid lines. The error lists them by line and column.
-pub(super) fn parse(file: &str, bytes: &[u8], max_payload: usize) -> Result<Vec<Case>, Failure> {
+/// Fails if the file can't be read, is empty or has invalid lines. The error lists them by line and column.
+pub(super) fn read(path: &Path, max_payload: usize) -> Result<Vec<Case>, Failure> {
+    let file = path.display();
     let mut cases = Vec::new();
     let mut problems = Vec::new();
-    for (at, line) in bytes.split(|byte| *byte == b'\n').enumerate() {
-        if line.trim_ascii().is_empty() {
-            continue;
-        }
-        match case(at + 1, line, max_payload) {
+    for (number, line) in filled_lines(&read_lines(path, &LIMITS)?) {
+        match case(number, line, max_payload) {
             Ok(case) => cases.push(case),
-            Err(problem) => problems.push(format!("  line {}{problem}", at + 1)),
+            Err(problem) => problems.push(format!("  line {number}{problem}")),
         }
     }
     if problems.is_empty() && cases.is_empty() {
@@ -110,9 +119,7 @@ pub(super) fn parse(file: &str, bytes: &[u8], max_payload: usize) -> Result<Vec<
 
 /// Parses one line of the file of test cases. The caller appends the error message to the text `line N`, so the message
 /// starts with `: ` or with `, column N: `.
-fn case(number: usize, line: &[u8], max_payload: usize) -> Result<Case, String> {
-    let text = std::str::from_utf8(line)
-        .map_err(|error| format!(", column {}: this is not UTF-8", error.valid_up_to() + 1))?;
+fn case(number: usize, text: &str, max_payload: usize) -> Result<Case, String> {
     let keys: BTreeMap<String, IgnoredAny> = serde_json::from_str(text).unwrap_or_default();
     if let Some(misspelled) = misspelled_expect(&keys) {
         return Err(format!(": unknown key `{misspelled}`, did you mean `expect`?"));
@@ -242,16 +249,16 @@ mod tests {
     use super::*;
 
     fn problem(line: &str) -> String {
-        case(1, line.as_bytes(), 100).map(|case| format!("{case:?}")).unwrap_err()
+        case(1, line, 100).map(|case| format!("{case:?}")).unwrap_err()
     }
 
     #[test]
     fn a_line_is_a_payload_unless_it_has_payload_and_expect() {
         for text in ["3", r#"{"payload": 1}"#, r#"{"expect": 1, "other": 2}"#, r#"["payload", "expect"]"#] {
-            let case = case(1, text.as_bytes(), 100).unwrap();
+            let case = case(1, text, 100).unwrap();
             assert_eq!((case.payload.as_str(), case.expected), (text, Expected::default()));
         }
-        let case = case(1, br#"{"payload": {"n":1.0}, "expect": {"n": 2}, "attempt": 3}"#, 100).unwrap();
+        let case = case(1, r#"{"payload": {"n":1.0}, "expect": {"n": 2}, "attempt": 3}"#, 100).unwrap();
         assert_eq!((case.payload.as_str(), case.attempt), (r#"{"n":1.0}"#, Some(3)));
         assert_eq!(case.expected, Expected { result: Some(json!({"n": 2})), ..Expected::default() });
     }
@@ -264,7 +271,6 @@ mod tests {
         assert!(unknown.starts_with(", column 37: unknown field `exspect`"), "{unknown}");
         let misspelled = problem(r#"{"payload": 1, "expct": 2}"#);
         assert_eq!(misspelled, ": unknown key `expct`, did you mean `expect`?");
-        assert_eq!(case(1, b"\"\xff\"", 100).unwrap_err(), ", column 2: this is not UTF-8");
     }
 
     #[test]

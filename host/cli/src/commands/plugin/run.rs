@@ -1,6 +1,6 @@
 //! `jobq plugin run`: try a handler on one payload, a file of payloads, or a copy of a job in the queue.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use super::local_job::{LocalJob, StoredJob};
 use super::outcomes::OutcomeArgs;
 use super::plugin_file::{FileArgs, PluginFile, export_choices};
 use super::{attempt, cases, steps_file};
-use crate::args::input::{read_file, read_payload};
+use crate::args::input::read_payload;
 use crate::args::parse;
 use crate::context::Context;
 use crate::exit::{Code, Failure, report_error};
@@ -31,9 +31,9 @@ Runs one attempt in the same sandbox as the daemon, with the limits and grants
 of the plugin's job type. Nothing is retried, and follow-up jobs are listed
 instead of enqueued. The result goes to stdout, and the handler's log to stderr.
 
-A payload file that ends in `.ndjson` holds one payload per line, and each one
-must complete. A line of the form `{\"payload\": ..., \"expect\": ...}` is a test
-case, which can also have a `name` and an `attempt`. `expect` is either the
+A payload file that ends in `.ndjson` or `.jsonl` holds one payload per line,
+and each one must complete. A line like `{\"payload\": ..., \"expect\": ...}` is a
+test case, which can also have a `name` and an `attempt`. `expect` is either the
 expected result, or an object with an `outcome` and any of `error` (a substring
 of the message), `result`, `fatal` and `after_ms`.
 
@@ -271,11 +271,10 @@ fn introduce(StoredJob { job, steps, .. }: &StoredJob, are_grants_withheld: bool
 }
 
 fn read(argument: &str, max_payload: usize) -> Result<Work, Failure> {
-    if let Some(file) = argument.strip_prefix('@').filter(|file| file.ends_with(".ndjson")) {
-        return cases::parse(file, &read_file(file.as_ref())?, max_payload).map(Work::Many);
+    match argument.strip_prefix('@').map(Path::new) {
+        Some(file) if cases::has_extension(file) => cases::read(file, max_payload).map(Work::Many),
+        _ => read_payload(argument, max_payload).map(Work::One),
     }
-    let text = read_payload(argument, max_payload)?;
-    Payload::parse(text, max_payload).map(Work::One).map_err(|error| Failure::usage(error.to_string()))
 }
 
 async fn run_job(setup: &Setup<'_>, job: LocalJob, format: Format) -> anyhow::Result<Code> {

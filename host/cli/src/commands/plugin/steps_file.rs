@@ -1,8 +1,9 @@
 //! `plugin run --steps FILE`: the steps of one job in a JSON file.
 
+use std::io;
 use std::path::Path;
-use std::{fs, io};
 
+use jobq_config::TextFile;
 use jobq_queue::Id;
 use jobq_sandbox::{MemoryStep, MemorySteps, StepFailure};
 use parking_lot::Mutex;
@@ -11,6 +12,9 @@ use serde_json::value::RawValue;
 
 use super::local_job::LocalJob;
 use crate::exit::Failure;
+
+/// The maximum size of the file. A job's steps have at most 16 MiB, which JSON escapes can make six times as large.
+const MAX_BYTES: usize = 128 << 20;
 
 /// The content of the file.
 #[derive(Debug, Serialize, Deserialize)]
@@ -144,7 +148,7 @@ impl Step {
 pub(super) fn resume(path: &Path, new: LocalJob) -> Result<LocalJob, Failure> {
     let job = LocalJob { steps_file: Some(path.to_owned()), ..new };
     let shown = path.display();
-    let text = match fs::read_to_string(path) {
+    let text = match TextFile::read(path, MAX_BYTES).and_then(TextFile::into_text) {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(job),
         Err(error) => return Err(Failure::usage(format!("cannot read `{shown}`: {error}"))),
