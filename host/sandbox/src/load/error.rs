@@ -62,6 +62,14 @@ pub enum LoadError {
          --translate-to-exnref -g IN.wasm -o OUT.wasm`. It uses legacy exceptions, which this host does not support"
     )]
     LegacyExceptions,
+    /// The file uses proposals that Binaryen introduces by itself if all features are enabled. It can't remove them
+    /// again from its own output.
+    #[error(
+        "optimise the original module again, and give wasm-opt `--disable-compact-imports \
+         --disable-custom-descriptors` after `--all-features`. It uses compact imports or custom descriptors, which \
+         this host does not support"
+    )]
+    OptimiserFeatures,
     /// The file uses an extension, and [`SandboxOptions::wasm_extensions`](crate::SandboxOptions) is off.
     #[error(
         "set `wasm_extensions = true` under `[plugins]` in jobq.toml, and restart the daemon. It uses exceptions, GC, \

@@ -40,6 +40,8 @@ pub(super) fn validate(component: &[u8], features: WasmFeatures) -> Result<(), L
         LoadError::NewerFeature(error.to_string())
     } else if needs(WasmFeatures::LEGACY_EXCEPTIONS) {
         LoadError::LegacyExceptions
+    } else if needs(WasmFeatures::COMPACT_IMPORTS | WasmFeatures::CUSTOM_DESCRIPTORS) {
+        LoadError::OptimiserFeatures
     } else if needs(EXTENSIONS) {
         LoadError::ExtensionsOff(error.to_string())
     } else {
@@ -49,4 +51,21 @@ pub(super) fn validate(component: &[u8], features: WasmFeatures) -> Result<(), L
 
 fn component_model_features() -> WasmFeatures {
     WasmFeatures::all().iter_names().filter(|(name, _)| name.starts_with("CM")).map(|(_, feature)| feature).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::assert_matches;
+
+    use super::*;
+
+    #[test]
+    fn what_an_optimiser_introduces_by_itself_has_a_remedy() {
+        let compact_imports = r#"(module (import "a" (item "b" (func)) (item "c" (func))))"#;
+        let exact_type = "(module (type $box (struct)) (global (ref null (exact $box)) (ref.null none)))";
+        for text in [compact_imports, exact_type] {
+            let module = wat::parse_str(text).unwrap();
+            assert_matches!(validate(&module, WasmFeatures::WASM3), Err(LoadError::OptimiserFeatures), "{text}");
+        }
+    }
 }
