@@ -28,6 +28,7 @@ mod pool;
 mod programs;
 mod queue_limits;
 mod rejected_types;
+mod released_guests;
 mod reload;
 mod schedules;
 mod secrets;
