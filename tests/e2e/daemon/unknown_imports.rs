@@ -92,3 +92,57 @@ fn an_import_that_is_not_a_function_is_still_refused_and_the_setting_is_not_sugg
         assert!(stderr.contains("does not provide") && !stderr.contains("unknown_imports"), "{stderr}");
     }
 }
+
+/// Returns a component that runs `body`, and imports `function` of `interface` beside a function that exists.
+fn needing(interface: &str, function: &str, body: &str) -> Vec<u8> {
+    let text = format!(
+        r#"(component
+            (import "{interface}" (instance $removed (export "{function}" (func))))
+            (import "jobq:handler/context@0.1.1" (instance $context (export "is-cancelled" (func (result bool)))))
+            (core func $removed (canon lower (func $removed "{function}")))
+            (core func $known (canon lower (func $context "is-cancelled")))
+            (core module $main
+                (import "" "removed" (func $removed))
+                (import "" "known" (func $known (result i32)))
+                (func (export "run") (result i32) {body} (call $known)))
+            (core instance $main (instantiate $main
+                (with "" (instance (export "known" (func $known)) (export "removed" (func $removed))))))
+            (func $run (result (result)) (canon lift (core func $main "run")))
+            (instance $exported (export "run" (func $run)))
+            (export "wasi:cli/run@0.2.0" (instance $exported)))"#
+    );
+    wat::parse_str(text).unwrap()
+}
+
+#[gate_test]
+fn a_component_that_needs_a_removed_function_is_told_to_rebuild() {
+    let remedy = "rebuild it with the SDK or the wit/ of this jobq";
+    for (interface, function) in [("jobq:handler/queue@0.1.1", "enqueue-with"), ("jobq:handler/steps@0.1.0", "begin")] {
+        let project = TestProject::new(SETTINGS);
+        let run = |job_type| project.jobq(&["plugin", "run", "plugins/p.wasm", "--type", job_type]);
+        let import = format!("`{function}` of `{interface}`");
+
+        project.plugin_bytes("p", &needing(interface, function, ""));
+        let refused = run("strict");
+        assert!(
+            refused.code == 5 && refused.stderr.contains(remedy) && refused.stderr.contains(&import),
+            "{refused:?}"
+        );
+        assert_eq!(run("lenient").code, 0);
+
+        project.plugin_bytes("p", &needing(interface, function, "(call $removed)"));
+        let trapped = run("lenient").stderr;
+        assert!(trapped.contains(&format!("it called {import}")) && trapped.contains(remedy), "{trapped}");
+    }
+}
+
+#[test]
+fn an_unknown_import_that_can_take_too_many_flags_is_refused() {
+    let text = r#"(component (import "acme:tools/gears" (instance
+        (type $local (flags "a"))
+        (export "f" (type $f (eq $local)))
+        (export "turn" (func (param "all" (list $f)))))))"#;
+    let project = TestProject::new(SETTINGS);
+    project.plugin_bytes("p", &wat::parse_str(text).unwrap());
+    project.assert_exit(&["plugin", "run", "plugins/p.wasm", "--type", "lenient"], 5, "many `flags`");
+}

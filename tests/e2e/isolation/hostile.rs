@@ -545,11 +545,6 @@ attacks! {
         "$f ".repeat(100),
         "$row ".repeat(100)
     )).unwrap());
-    flags_for_a_removed_import: is_refused("many `flags`", &wat::parse_str(r#"(component
-        (import "jobq:handler/steps@0.1.1" (instance
-            (type $local (flags "a"))
-            (export "f" (type $f (eq $local)))
-            (export "begin" (func (param "all" (list $f)))))))"#).unwrap());
     many_component_instances: is_refused("component instances", &wat::parse_str(format!(
         "(component (component $c) {})",
         "(instance (instantiate $c))".repeat(900)

@@ -7,7 +7,6 @@ use wasmtime::component::Component;
 use super::error::LoadError;
 use super::missing_imports::{MissingImports, UnknownImport};
 use super::options::UnknownImports;
-use super::removed_imports::RemovedCall;
 use super::unknown_imports::of_component;
 
 /// The prefix of every interface name in the handler contract.
@@ -39,8 +38,7 @@ pub(super) fn check(component: &Component, unknown_imports: UnknownImports) -> R
     }
 
     let unknown = of_component(component)?;
-    let never_provided: Vec<_> = unknown.iter().filter(|import| RemovedCall::of(import).is_none()).collect();
-    match MissingImports::of_component(&never_provided) {
+    match MissingImports::of_component(&unknown) {
         Some(missing) if missing.prevents_loading(unknown_imports) => Err(LoadError::MissingImports(missing)),
         _ => Ok(unknown),
     }

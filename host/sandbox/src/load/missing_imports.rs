@@ -120,7 +120,7 @@ impl MissingImports {
     }
 
     /// Describes the unknown imports of a component. Returns `None` if there are none.
-    pub(super) fn of_component(unknown: &[&UnknownImport]) -> Option<Self> {
+    pub(super) fn of_component(unknown: &[UnknownImport]) -> Option<Self> {
         if unknown.is_empty() {
             return None;
         }
@@ -133,8 +133,8 @@ impl MissingImports {
         }
 
         let can_trap = unknown.iter().all(|import| import.kind != ItemKind::Other);
-        let remedy = if names.keys().any(|name| is_newer_contract(name)) {
-            format!("update jobq, or build it for `jobq:handler@{CONTRACT}`, which this version provides")
+        let remedy = if let Some(remedy) = names.keys().find_map(|name| contract_remedy(name)) {
+            remedy
         } else if names.keys().any(|name| is_wasi3_draft(name)) {
             "update its SDK to the final WASI 0.3, or let its imports from a release candidate trap".to_owned()
         } else {
@@ -194,9 +194,16 @@ pub(crate) fn shown(name: &str) -> String {
     name.escape_debug().take(MAX_NAME).collect()
 }
 
-/// Whether `interface` belongs to a 0.1.x version of `jobq:handler` that is newer than the version this host provides.
-fn is_newer_contract(interface: &str) -> bool {
-    interface.starts_with("jobq:handler/") && patch(interface, "@0.1.") > patch(CONTRACT, "0.1.")
+/// Returns the remedy for an unknown import from `interface`, if that belongs to `jobq:handler`. Only another version of
+/// jobq can have had the import.
+pub(super) fn contract_remedy(interface: &str) -> Option<String> {
+    if !interface.starts_with("jobq:handler/") {
+        None
+    } else if patch(interface, "@0.1.") > patch(CONTRACT, "0.1.") {
+        Some(format!("update jobq, or build it for `jobq:handler@{CONTRACT}`, which this version provides"))
+    } else {
+        Some("rebuild it with the SDK or the wit/ of this jobq, because it was built for another version".to_owned())
+    }
 }
 
 fn is_wasi3_draft(interface: &str) -> bool {

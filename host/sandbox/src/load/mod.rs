@@ -18,7 +18,6 @@ pub(crate) mod offsets;
 pub(crate) mod options;
 mod overhead;
 pub(crate) mod plugin;
-mod removed_imports;
 mod sections;
 mod unknown_imports;
 mod validate;

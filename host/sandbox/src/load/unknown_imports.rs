@@ -11,8 +11,7 @@ use wasmtime::component::{self, Component, ResourceType};
 use wasmtime::{ImportType, Linker};
 
 use super::error::LoadError;
-use super::missing_imports::{ItemKind, UnknownImport, patch, shown};
-use super::removed_imports::RemovedCall;
+use super::missing_imports::{ItemKind, UnknownImport, contract_remedy, patch, shown};
 use crate::attempt::state::Host;
 use crate::bindings::CONTRACT;
 use crate::imports::bounds::{self, WASI_VERSION, WASI3_VERSION};
@@ -31,14 +30,19 @@ const MAX_NAME_BYTES: usize = 1 << 20;
 
 /// The trap of a guest that calls an unknown import.
 #[derive(Clone, Debug, Error)]
-#[error("it called {0}, which this host does not provide (`unknown_imports = \"trap\"`)")]
+#[error("{0}")]
 struct UnknownCall(String);
 
 impl UnknownCall {
     fn new(interface: Option<&str>, function: &str) -> Self {
-        match interface {
-            Some(interface) => Self(format!("`{}` of `{}`", shown(function), shown(interface))),
-            None => Self(format!("`{}`", shown(function))),
+        let import = match interface {
+            Some(interface) => format!("`{}` of `{}`", shown(function), shown(interface)),
+            None => format!("`{}`", shown(function)),
+        };
+        let cause = format!("it called {import}, which this host does not provide (`unknown_imports = \"trap\"`)");
+        match interface.and_then(contract_remedy) {
+            Some(remedy) => Self(format!("{cause}; {remedy}")),
+            None => Self(cause),
         }
     }
 }
@@ -129,8 +133,6 @@ pub(super) fn trap_in_component(
         } else if import.kind == ItemKind::AsyncFunction {
             let trap = UnknownCall::new(import.interface.as_deref(), &import.name);
             instance.func_new_concurrent(&import.name, move |_, _, _, _| Box::pin(ready(Err(trap.clone().into()))))?;
-        } else if let Some(trap) = RemovedCall::of(import) {
-            instance.func_new(&import.name, move |_, _, _, _| Err(trap.clone().into()))?;
         } else {
             let trap = UnknownCall::new(import.interface.as_deref(), &import.name);
             instance.func_new(&import.name, move |_, _, _, _| Err(trap.clone().into()))?;

@@ -180,13 +180,13 @@ fn the_first_unknown_imports_are_listed() {
     let message = refusal(&importing(
         r#"(import "acme:tools/gears" (instance (export "turn" (func)) (export "stop" (func))))
         (import "acme:tools/types" (instance (export "gear" (type (sub resource)))))
-        (import "jobq:handler/log@0.1.0" (instance (export "shout" (func))))
+        (import "horns:tools/log@0.1.0" (instance (export "shout" (func))))
         (import "lonely" (func))
         (import "wasi:config/store@0.2.0-rc.9" (instance (export "get" (func))))
         (import "wasi:random/random@0.2.0" (instance (export "get-random-u64" (func (result u64)))))"#,
     ));
     let expected = "It imports `stop`, `turn` of `acme:tools/gears`; `gear` of `acme:tools/types`; `shout` of \
-        `jobq:handler/log@0.1.0`; and 2 more, which this host does not provide";
+        `horns:tools/log@0.1.0`; and 2 more, which this host does not provide";
     assert!(message.starts_with("build it to import only WASI 0.2") && message.contains(expected), "{message}");
 }
 
