@@ -18,6 +18,7 @@ use super::feed::Feed;
 use super::limits::capacity::Capacity;
 use super::limits::unsent::Unsent;
 use super::problem::Problem;
+use super::repeats::Repeats;
 use super::request::access::Client;
 use crate::api::addition::Addition;
 use crate::api::jobs::authorize::owners;
@@ -76,6 +77,8 @@ pub(super) struct App {
     pub(super) capacity: Capacity,
     /// Limits the memory of responses that clients haven't read yet.
     pub(super) unsent: Unsent,
+    /// The requests that are loading code, and the responses that are kept for their repeats.
+    pub(super) repeats: Repeats,
     /// Enforces `max_pending`.
     pub(super) backlog: Arc<Backlog>,
     /// The events that `/v1/events` streams.
@@ -97,6 +100,7 @@ impl App {
             dead: Cached::default(),
             capacity: Capacity::default(),
             unsent: Unsent::default(),
+            repeats: Repeats::default(),
             backlog: Backlog::new(TypePattern::any()),
             feed: Arc::default(),
             host,

@@ -15,6 +15,7 @@ mod limits;
 mod operation;
 mod paged;
 mod problem;
+mod repeats;
 mod request;
 mod response;
 mod routes;

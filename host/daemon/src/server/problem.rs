@@ -104,6 +104,11 @@ impl Problem {
         Self::new(StatusCode::CONFLICT, "name_overlap", detail)
     }
 
+    pub(super) fn key_conflict() -> Self {
+        let detail = "the `Idempotency-Key` was already used for a request with a different body";
+        Self::new(StatusCode::CONFLICT, "key_conflict", detail).hint("use a new key for each request")
+    }
+
     pub(super) fn too_large(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", detail)
     }

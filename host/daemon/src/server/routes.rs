@@ -335,7 +335,9 @@ const TENANT: &str = "The tenant whose releases are meant. By default, they are 
 /// The routes that manage releases, deployments and schedules.
 fn deploying(routes: Routes) -> Routes {
     let operation = |method, path, about| Operation::new(method, path, about).scoped().for_role(Role::Deploy);
-    let loading = |method, path, about| operation(method, path, about).lane(|_| Lane::Deployment);
+    let loading = |method, path, about| {
+        operation(method, path, about).lane(|_| Lane::Deployment).header("Idempotency-Key", REQUEST_KEY)
+    };
     let deploy = loading(
         Method::PUT,
         "/v1/types/{type}",

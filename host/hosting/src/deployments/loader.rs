@@ -17,6 +17,7 @@ use tokio::sync::Semaphore;
 
 use super::cache::{Input, LoadedHandlers};
 use super::error::DeployError;
+use super::in_progress::ReleasesInProgress;
 use super::language::CodeLanguage;
 use super::secret_keys::SecretKeys;
 use super::secrets::{Opened, SecretValues};
@@ -36,6 +37,7 @@ pub struct Loader {
     for_jobs: Lane,
     /// The loads that check new deployments. They have their own lane, so that they never delay a job.
     for_checks: Lane,
+    pub(super) releases: ReleasesInProgress,
 }
 
 /// Why code is loaded.
@@ -166,6 +168,7 @@ impl Loader {
             // The sandbox has six slots for uploads.
             for_jobs: Lane::new(4),
             for_checks: Lane::new(2),
+            releases: ReleasesInProgress::default(),
         }
     }
 
@@ -210,13 +213,29 @@ impl Loader {
         }
 
         let load = async {
-            let Input { file, options, max_memory, .. } = input.clone();
-            let is_of_tenant = resolved.tenant.is_some();
-            let upload = Upload { name: file, code: code.await?, options, max_memory, is_of_tenant };
-            self.uploads.load(upload).await.map_err(|error| DeployError::from_load(&error, max_memory))
+            // The load that this one has waited for may have been of the same code.
+            if let Some(version) = self.loaded.lock().get(job_type, &input) {
+                return Ok(version);
+            }
+            self.load_anew(purpose, job_type, resolved, input, code.await?).await
         };
         let lane = if purpose == Purpose::Jobs { &self.for_jobs } else { &self.for_checks };
-        let version = Arc::new(lane.run(&resolved.pattern, load).await?);
+        lane.run(&resolved.pattern, load).await
+    }
+
+    /// Loads `code`, and keeps it loaded unless this is a dry run.
+    async fn load_anew(
+        &self,
+        purpose: Purpose,
+        job_type: &JobType,
+        resolved: &Resolved,
+        input: Input,
+        code: Arc<[u8]>,
+    ) -> Result<Arc<Version>, DeployError> {
+        let Input { file, options, max_memory, .. } = input.clone();
+        let upload = Upload { name: file, code, options, max_memory, is_of_tenant: resolved.tenant.is_some() };
+        let version = self.uploads.load(upload).await.map_err(|error| DeployError::from_load(&error, max_memory))?;
+        let version = Arc::new(version);
         if let Some(warning) = version.plugin().warning() {
             tracing::warn!("the deployment of `{job_type}`: {warning}");
         }

@@ -9,6 +9,7 @@ pub(crate) mod changes;
 pub(crate) mod code;
 pub(crate) mod deployer;
 pub(crate) mod error;
+mod in_progress;
 pub(crate) mod language;
 pub(crate) mod loader;
 pub(crate) mod release;

@@ -108,6 +108,9 @@ impl ReleaseDraft {
 impl Deployer<'_> {
     /// Stores `draft` as one release, unless it changes nothing. A dry run stores nothing.
     ///
+    /// `is_awaited` says whether a client is still waiting for the outcome. A release that nobody waits for isn't stored
+    /// if another one of the same types has come since, because it would undo that one unnoticed.
+    ///
     /// # Errors
     ///
     /// Fails if any part of the draft is invalid, exceeds its ceiling or doesn't load. Nothing is stored then.
@@ -116,8 +119,13 @@ impl Deployer<'_> {
         context: &WriteContext,
         draft: &ReleaseDraft,
         is_dry_run: bool,
+        is_awaited: impl Fn() -> bool,
     ) -> Result<Outcome, DeployError> {
-        for _ in 0..MAX_TRIES {
+        let in_progress = match self.loader {
+            Some(loader) if !is_dry_run => Some(loader.releases.begin(draft.job_types().map(str::to_owned).collect())),
+            _ => None,
+        };
+        for earlier_tries in 0..MAX_TRIES {
             let Plan { release, mut outcome, new_versions } = self.plan(draft).await?;
             if release.contents.is_empty() && release.undoes.is_none() {
                 return Ok(outcome);
@@ -139,6 +147,11 @@ impl Deployer<'_> {
             // A tenant may have been suspended while its code was loading.
             for version in &release.versions {
                 ceiling(&version.job_type, &self.settings).map_err(|error| error.about(&version.job_type))?;
+            }
+            // A release that another daemon has stored shows only as an outdated try.
+            let is_overtaken = earlier_tries > 0 || in_progress.as_ref().is_some_and(|own| own.is_overtaken());
+            if is_overtaken && !is_awaited() {
+                return Err(DeployError::Contended);
             }
             match self.store.release(context, release.clone()).await? {
                 Err(ReleaseRefusal::Outdated) => {}

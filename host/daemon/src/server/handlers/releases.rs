@@ -102,7 +102,8 @@ pub(crate) async fn roll_back(
     // A rollback stores no code, and must work on a nearly full disk, so the disk isn't checked.
     addition(&draft).check(None, &app.settings())?;
     let context = author.requiring(app.tenants_of(client.name(), draft.job_types()));
-    let outcome = deployer.release(&context, &draft, is_dry_run).await.map_err(|error| explain_race(error.into()))?;
+    let outcome = deployer.release(&context, &draft, is_dry_run, || author.is_waiting()).await;
+    let outcome = outcome.map_err(|error| explain_race(error.into()))?;
     announce(&app, &outcome);
     Ok(Json(outcome.into()))
 }
@@ -127,7 +128,8 @@ pub(super) async fn store(
     // A type's tenant may have just signed up, or changed its plan, through another daemon.
     app.refresh_tenants().await.map_err(|error| Refused::Request(error.into()))?;
     let context = author.to_add(app, client, &addition(draft)).await.map_err(Refused::Request)?;
-    let outcome = app.deployer(client).release(&context, draft, is_dry_run).await.map_err(Refused::Deployment)?;
+    let outcome = app.deployer(client).release(&context, draft, is_dry_run, || author.is_waiting()).await;
+    let outcome = outcome.map_err(Refused::Deployment)?;
     announce(app, &outcome);
     Ok(outcome)
 }

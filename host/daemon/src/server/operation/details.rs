@@ -38,6 +38,14 @@ cross-site, or the `Host` isn't allowed. |
 | `disk_full` | 503 | The database's disk has no room. A worker should repeat the request: each refusal restarts its attempt's timeout. |
 | `unavailable` | 503 | The database is unavailable, the daemon is stopping or paused and accepts no claims, or too many long polls or unread responses are open. |
 
+## Lost responses
+
+A request that the daemon has begun continues if you disconnect, unless it only waits. Deploying, restoring and rolling \
+back can take minutes, which is longer than many proxies wait. Repeat such a request with the same `Idempotency-Key`. \
+The repeat waits for the first request and gets its response, which the daemon keeps in memory for up to 15 minutes. \
+Without the key, a repeat also waits, but finds nothing to change if the first request has already been stored. So does \
+a repeat that reaches another daemon, so give a rollback the number of its release.
+
 ## Request limits
 
 | Body | Maximum size |

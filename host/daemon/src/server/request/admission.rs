@@ -12,7 +12,7 @@ use futures_util::StreamExt as _;
 use jobq_config::{Role, Settings};
 
 use super::access::Client;
-use super::{body, uncancellable};
+use super::{body, loading, uncancellable};
 use crate::server::app::App;
 use crate::server::limits::capacity::Lane;
 use crate::server::limits::quota::Permit;
@@ -75,16 +75,12 @@ pub(crate) async fn admit(
     let lane = (policy.lane)(&head);
     let (body, permits) = unless_revoked(&mut revoked, enter(&app, policy, lane, &client, body)).await??;
     let held = (slot.map(Busy::new), permits);
-    let response = async move {
-        let response = next.run(Request::from_parts(head, body)).await;
-        app.unsent.count(response, client.name(), policy.when_full).await
-    };
     match lane {
-        Lane::Immediate => response.await,
-        // A deployment that is abandoned, or whose token is revoked, stops loading its code.
-        Lane::Claim | Lane::LongPoll | Lane::Deployment => unless_revoked(revoked, response).await?,
+        Lane::Immediate => handle(app, policy, client, head, body, next).await,
+        // These only wait. A claim that is dropped gives its jobs back.
+        Lane::Claim | Lane::LongPoll => unless_revoked(revoked, handle(app, policy, client, head, body, next)).await?,
         Lane::Stream => {
-            let response = unless_revoked(&mut revoked, response).await??;
+            let response = unless_revoked(&mut revoked, handle(app, policy, client, head, body, next)).await??;
             // The response is still being streamed after this function returns, so its body takes over the permits. The
             // stream ends early if the token is revoked.
             let end = holding(held, revoked);
@@ -93,9 +89,29 @@ pub(crate) async fn admit(
         // The store finishes an operation even if the client disconnects. The handler does too, so that it holds the
         // permits until then. Otherwise, a client could bypass the limits by disconnecting.
         Lane::Probe | Lane::Renewal | Lane::Ordinary => {
-            uncancellable::run(holding(held, response)).await.map_err(|_| Problem::aborted())?
+            let response = holding(held, handle(app, policy, client, head, body, next));
+            uncancellable::run(response).await.map_err(|_| Problem::aborted())?
+        }
+        // So does a deployment, unless its token is revoked. A repeat holds its own permits only while it waits.
+        Lane::Deployment => {
+            let load = |request| holding(held, unless_revoked(revoked, next.run(request)));
+            let response = loading::respond(&app, &client, head, body, load).await?;
+            app.unsent.count(response, client.name(), policy.when_full).await
         }
     }
+}
+
+/// Runs the handler, and counts its response against the limit on unsent memory.
+async fn handle(
+    app: Arc<App>,
+    policy: Policy,
+    client: Client,
+    head: Parts,
+    body: Bytes,
+    next: Next,
+) -> Result<Response, Problem> {
+    let response = next.run(Request::from_parts(head, body.into())).await;
+    app.unsent.count(response, client.name(), policy.when_full).await
 }
 
 /// Reads the body, and only then acquires permits from the concurrency limit `lane`, so that a slow sender doesn't keep
@@ -106,7 +122,7 @@ async fn enter(
     lane: Lane,
     client: &Client,
     body: Body,
-) -> Result<(Body, Vec<Permit>), Problem> {
+) -> Result<(Bytes, Vec<Permit>), Problem> {
     let (bytes, memory) = match policy.max_body.map(|limit| limit(&app.settings())) {
         Some(_) if policy.max_files > 0 => {
             body::read_deployment(body, policy.max_files, &app.settings(), &app.capacity, client).await?

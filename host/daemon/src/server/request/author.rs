@@ -13,6 +13,7 @@ use super::lock_timeout::LockDeadline;
 use crate::api::addition::Addition;
 use crate::server::app::App;
 use crate::server::problem::Problem;
+use crate::server::repeats::Work;
 use crate::server::transport::peer::Peer;
 
 /// Who made a request, and how long they will wait for SQLite's write lock.
@@ -21,6 +22,8 @@ pub(crate) struct Author {
     /// for other clients. For a command that has opened the database itself, it is `USER@HOST`.
     name: Arc<str>,
     lock_deadline: Option<Instant>,
+    /// The work of a request that loads code, which its author may have stopped waiting for.
+    work: Option<Work>,
 }
 
 impl<S: Sync> FromRequestParts<S> for Author {
@@ -28,8 +31,9 @@ impl<S: Sync> FromRequestParts<S> for Author {
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
         let lock_deadline = parts.extensions.get().map(|LockDeadline(deadline)| *deadline);
+        let work = parts.extensions.get().cloned();
         if parts.extensions.get() == Some(&Client::CommandLine) {
-            return Ok(Self { name: WriteContext::local().author.clone(), lock_deadline });
+            return Ok(Self { name: WriteContext::local().author.clone(), lock_deadline, work });
         }
         let address = parts.extensions.get::<Peer>().map_or_else(|| "unknown".to_owned(), |peer| peer.0.to_string());
         let name = match parts.extensions.get() {
@@ -38,11 +42,16 @@ impl<S: Sync> FromRequestParts<S> for Author {
             _ if parts.headers.contains_key(FETCH_SITE) => "dashboard",
             _ => "http",
         };
-        Ok(Self { name: format!("{name}@{address}").into(), lock_deadline })
+        Ok(Self { name: format!("{name}@{address}").into(), lock_deadline, work })
     }
 }
 
 impl Author {
+    /// Returns whether the author of a request that loads code is still waiting for its response.
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.work.as_ref().is_none_or(Work::is_awaited)
+    }
+
     /// Checks a client's write that adds something to the queue, and returns its context.
     pub(crate) async fn to_add(
         &self,

@@ -5,7 +5,6 @@
 
 use std::time::{Duration, Instant};
 
-use axum::http::StatusCode;
 use axum::http::header::{HeaderMap, HeaderName};
 use jobq_queue::{Digest, Enqueued, Id, KeyedResponse, NewJob, RequestKey, StoreError, WriteContext};
 
@@ -123,9 +122,6 @@ pub(crate) async fn enqueue(
     match response {
         KeyedResponse::First(results) => Ok((results, false)),
         KeyedResponse::Replayed(results) => Ok((results, true)),
-        KeyedResponse::Conflict => {
-            let detail = "the `Idempotency-Key` was already used for a request with a different body";
-            Err(Problem::new(StatusCode::CONFLICT, "key_conflict", detail).hint("use a new key for each request"))
-        }
+        KeyedResponse::Conflict => Err(Problem::key_conflict()),
     }
 }

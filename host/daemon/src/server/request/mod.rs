@@ -9,6 +9,7 @@ pub(crate) mod drafts;
 pub(crate) mod guard;
 pub(crate) mod idempotency;
 pub(crate) mod job_filter;
+mod loading;
 pub(crate) mod lock_timeout;
 pub(crate) mod new_jobs;
 pub(crate) mod parameters;
