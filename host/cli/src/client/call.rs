@@ -29,6 +29,9 @@ pub(super) enum Repetition {
     Harmless,
     /// It may be repeated if it has an `Idempotency-Key`.
     WithKey,
+    /// It makes the daemon load code, which may take longer than a proxy waits. With an `Idempotency-Key`, a repeat
+    /// waits for the same work, so it is repeated for as long as the daemon is there.
+    WhileLoading,
     /// It might be applied twice, or be refused because it has already been applied.
     Never,
 }
@@ -83,6 +86,11 @@ impl Call {
     /// Declares that the route accepts an `Idempotency-Key`.
     pub(crate) fn keyed(self) -> Self {
         Self { repetition: Repetition::WithKey, ..self }
+    }
+
+    /// Declares that the route loads code.
+    pub(crate) fn loading(self) -> Self {
+        Self { repetition: Repetition::WhileLoading, ..self }
     }
 
     /// Builds the request. `base` is the URL of the API, or is empty.

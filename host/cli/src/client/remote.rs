@@ -105,9 +105,10 @@ impl Remote {
     /// Sends a request, and returns the daemon's response, which may be an error.
     ///
     /// Fails at once if the daemon can't be reached. If it goes away later, a request that is safe to repeat is
-    /// retried for up to [`PATIENCE`].
+    /// retried for up to [`PATIENCE`]. One that loads code is retried for up to [`WRITE_TIMEOUT`], but only while the
+    /// daemon responds to others.
     pub(super) async fn send(&self, mut call: Call) -> Result<Response<Bytes>, Failure> {
-        if call.repetition == Repetition::WithKey {
+        if matches!(call.repetition, Repetition::WithKey | Repetition::WhileLoading) {
             call = call.header(IDEMPOTENCY_KEY, automatic_key::generate(WRITE_TIMEOUT + PATIENCE));
         }
         let mut lost_at = None;
@@ -126,17 +127,20 @@ impl Remote {
             };
 
             may_have_arrived |= error.may_have_arrived;
+            let is_loading = call.repetition == Repetition::WhileLoading && may_have_arrived;
             let may_repeat = match call.repetition {
                 Repetition::Harmless => self.has_responded.get(),
                 Repetition::WithKey => may_have_arrived,
-                Repetition::Never => self.has_responded.get() && !may_have_arrived,
+                Repetition::WhileLoading if is_loading => self.exchange(&Call::get("/v1/session")).await.is_ok(),
+                Repetition::WhileLoading | Repetition::Never => self.has_responded.get() && !may_have_arrived,
             };
-            let is_late = lost_at.is_some_and(|since| Instant::now() > since + PATIENCE + PAUSE);
+            let patience = if is_loading { WRITE_TIMEOUT } else { PATIENCE };
+            let is_late = lost_at.is_some_and(|since| Instant::now() > since + patience + PAUSE);
             if !error.is_transient || !may_repeat || is_late {
                 return Err(give_up(error.failure, may_have_arrived && call.repetition != Repetition::Harmless));
             }
             if lost_at.is_none() {
-                print_stderr(format!("note: {}; trying again for up to {} s", error.failure, PATIENCE.as_secs()));
+                print_stderr(format!("note: {}; trying again for up to {} s", error.failure, patience.as_secs()));
                 lost_at = Some(Instant::now());
             }
             tokio::time::sleep(PAUSE).await;
@@ -182,8 +186,8 @@ impl Remote {
     /// Explains a response that came from a proxy or another server instead of the daemon.
     fn intercepted(&self, response: &Response<Bytes>) -> NoResponse {
         let status = response.status();
-        let is_gateway_error =
-            matches!(status, StatusCode::BAD_GATEWAY | StatusCode::SERVICE_UNAVAILABLE | StatusCode::GATEWAY_TIMEOUT);
+        // Cloudflare reports its timeout as 524.
+        let is_gateway_error = matches!(status.as_u16(), 502..=504 | 524);
         let mut failure = self.no_response(&format!("something else responded with {status}"), true).failure;
         if status == StatusCode::PAYLOAD_TOO_LARGE {
             failure = failure.hint("raise the proxy's limit on request bodies, such as nginx's `client_max_body_size`");
