@@ -80,7 +80,7 @@ pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> 
             }
             Command::Restore { job_type, number } => {
                 let call = Call::post(format!("/v1/types/{job_type}/restore")).json(&Restore { version: *number })?;
-                let restored: DeployResult = client.send(call).await?;
+                let restored: DeployResult = client.send(call.loading()).await?;
                 output::one(format, &restored, || {
                     format!("restored version {number} of {job_type} as version {}", restored.object.version.version)
                 })?;

@@ -1,6 +1,6 @@
 //! `jobq rollback`: undoes a release.
 
-use crate::client::Call;
+use crate::client::{Call, Client};
 use crate::context::Access;
 use crate::context::Context;
 use crate::exit::Code;
@@ -38,10 +38,21 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let which = args.release.map_or("latest".to_owned(), |number| number.to_string());
-    let call = Call::post(format!("/v1/releases/{which}/rollback")).optional_query("tenant", args.tenant.as_ref());
-    let call = if args.dry_run { call.query("dry_run", true).harmless() } else { call };
-    let released: Released = context.call(Access::Deploy, async |client| client.send(call).await)?;
+    let released = context.call(Access::Deploy, async |client| {
+        let mut number = args.release;
+        // If the request is repeated, `latest` could mean the release before the one that it has already undone.
+        if number.is_none() && !args.dry_run {
+            number = roll_back(client, args, None, true).await?.undoes;
+        }
+        roll_back(client, args, number, args.dry_run).await
+    })?;
     release::print(&released, args.dry_run, context.format())?;
     Ok(Code::Ok)
+}
+
+/// Undoes the release `number`, or else the latest.
+async fn roll_back(client: &Client, args: &Args, number: Option<u64>, is_dry_run: bool) -> anyhow::Result<Released> {
+    let which = number.map_or("latest".to_owned(), |number| number.to_string());
+    let call = Call::post(format!("/v1/releases/{which}/rollback")).optional_query("tenant", args.tenant.as_ref());
+    client.send(call.query("dry_run", is_dry_run).loading()).await
 }

@@ -121,7 +121,7 @@ async fn release(client: &Client, project: Project, is_dry_run: bool) -> anyhow:
 }
 
 async fn send(client: &Client, release: &ReleaseFields, is_dry_run: bool) -> anyhow::Result<Released> {
-    client.send(Call::post("/v1/releases").query("dry_run", is_dry_run).json(release)?).await
+    client.send(Call::post("/v1/releases").query("dry_run", is_dry_run).json(release)?.loading()).await
 }
 
 /// Gives each type that is `deployed` the settings that it has, because a request without them would reset them.
