@@ -138,13 +138,24 @@ test('no error shows a secret', async (t) => {
   }
 })
 
-test('a change is not repeated if its response is lost', async (t) => {
-  const { digest } = await client.deploy('acme.lost', script(1), { language: 'js' })
+test('a deployment or a restore whose response is lost is repeated, and reports its own change', async (t) => {
+  const { digest } = await client.deploy('acme.cut', script(1), { language: 'js' })
+  const deployed = await (await losingAResponse(t)).deploy('acme.cut', script(2), { language: 'js', ifMatch: digest })
+  assert.deepEqual([deployed.version, deployed.changes], [2, ['code']])
+  const restored = await (await losingAResponse(t)).restoreDeployment('acme.cut', 1)
+  assert.deepEqual([restored.version, restored.changes], [3, ['code']])
+})
+
+test('a deployment is not repeated if the daemon is gone', async (t) => {
+  const unlucky = new Client(await startProxy(t, daemon, () => null), { token })
+  await assert.rejects(unlucky.deploy('acme.gone', WASM, { language: 'wasm' }), ConnectionFailed)
+})
+
+test('a deletion is not repeated if its response is lost', async (t) => {
+  await client.deploy('acme.lost', script(1), { language: 'js' })
   await client.setSchedule('acme.lost', 'acme.lost', {}, { cron: '0 0 1 1 *' })
   /** @type {((client: Client) => Promise<unknown>)[]} */
   const changes = [
-    (client) => client.deploy('acme.lost', script(2), { language: 'js', ifMatch: digest }),
-    (client) => client.restoreDeployment('acme.lost', 1),
     (client) => client.deleteDeployment('acme.lost'),
     (client) => client.deleteSchedule('acme.lost'),
   ]

@@ -148,12 +148,25 @@ class DeploymentTest(unittest.TestCase):
                 Client(url, token=TOKEN).deploy("acme.echo", WASM, language="wasm", secrets={"KEY": SECRET})
         self.assertNotIn(SECRET, str(raised.exception))
 
-    def test_a_change_is_not_repeated_if_its_response_is_lost(self) -> None:
-        digest = self.client.deploy("acme.lost", script(1), language="js").digest
+    def test_a_deployment_or_a_restore_whose_response_is_lost_is_repeated_and_reports_its_own_change(self) -> None:
+        digest = self.client.deploy("acme.cut", script(1), language="js").digest
+        with self.losing_a_response() as client:
+            deployed = client.deploy("acme.cut", script(2), language="js", if_match=digest)
+        self.assertEqual((deployed.version, deployed.changes), (2, ["code"]))
+        with self.losing_a_response() as client:
+            restored = client.restore_deployment("acme.cut", 1)
+        self.assertEqual((restored.version, restored.changes), (3, ["code"]))
+
+    def test_a_deployment_is_not_repeated_if_the_daemon_is_gone(self) -> None:
+        with proxy(self.daemon, lambda method, request, response: None) as url:
+            with self.assertRaises(ConnectionFailed) as raised:
+                Client(url, token=TOKEN).deploy("acme.gone", WASM, language="wasm")
+        self.assertTrue(raised.exception.outcome_unknown)
+
+    def test_a_deletion_is_not_repeated_if_its_response_is_lost(self) -> None:
+        self.client.deploy("acme.lost", script(1), language="js")
         self.client.set_schedule("acme.lost", "acme.lost", cron="0 0 1 1 *")
         changes: dict[str, Callable[[Client], object]] = {
-            "deploy": lambda client: client.deploy("acme.lost", script(2), language="js", if_match=digest),
-            "restore": lambda client: client.restore_deployment("acme.lost", 1),
             "delete": lambda client: client.delete_deployment("acme.lost"),
             "unschedule": lambda client: client.delete_schedule("acme.lost"),
         }

@@ -354,7 +354,7 @@ export class Client {
 
   /**
    * Deploys a handler with its settings and secrets, and returns once its code has loaded. `dryRun` checks and loads it
-   * without storing it. The request isn't retried.
+   * without storing it. The request is repeated if a proxy cuts it.
    *
    * Throws `InvalidCode`, `OverCeiling`, `NoSecretKey` or `PreconditionFailed` if the deployment is rejected.
    * @param {string} type
@@ -393,7 +393,7 @@ export class Client {
   }
 
   /**
-   * Deploys an earlier version again, with its settings and secrets. The request isn't retried.
+   * Deploys an earlier version again, with its settings and secrets. The request is repeated if a proxy cuts it.
    * @param {string} type
    * @param {number} version
    * @param {LoadOptions} [options]

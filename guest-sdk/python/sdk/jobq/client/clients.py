@@ -157,7 +157,8 @@ class Client(BaseClient):
         value, or to `True` to keep the deployed value; other secrets are removed. Without `secrets`, all are kept.
 
         With `if_match`, the newest version must have that `digest`. `dry_run` checks and loads the deployment without
-        storing it. `timeout` replaces the client's, because compiling can take minutes. The request isn't retried.
+        storing it. `timeout` replaces the client's, because compiling can take minutes. If a proxy cuts the request,
+        it is repeated.
 
         Raises `InvalidCode`, `OverCeiling`, `NoSecretKey` or `PreconditionFailed` if the deployment is rejected.
         """

@@ -1,5 +1,10 @@
+import { randomUUID } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+
+import { ConnectionFailed, Unavailable, UnexpectedResponse } from '../../errors.js'
 import { milliseconds } from '../../values/duration.js'
 import { pathTo } from '../http/api.js'
+import { pauses } from '../http/backoff.js'
 import { encode } from '../../values/json.js'
 import { checkOptions } from '../../values/options.js'
 import { versionOf } from './deployment.js'
@@ -20,10 +25,7 @@ import { encodeDeployment } from './new-deployment.js'
 
 const LOAD_TIMEOUT = '15m'
 
-/**
- * Manages deployments through the daemon. A request that changes one is sent only once. If its response were lost, a
- * retry would fail its own `If-Match`, find nothing to delete, or report that nothing has changed.
- */
+/** Manages deployments through the daemon. */
 export class Deployments {
   #api
   /** Loading code takes long, so it mustn't occupy the connections of other calls. */
@@ -90,18 +92,46 @@ export class Deployments {
   }
 
   /**
-   * Sends a request that makes the daemon load code.
+   * Sends a request that makes the daemon load code, which may take longer than a proxy waits. If the response is lost
+   * although the daemon is still there, the request is repeated with the same key, and so waits for the same work.
    * @param {Omit<ApiRequest, 'isExpected'>} request
    * @param {LoadOptions} options
    * @returns {Promise<DeployResult>}
    */
   async #load(request, { ifMatch, timeout = LOAD_TIMEOUT }) {
-    const raw = await this.#api.send(
-      { ...request, headers: precondition(ifMatch), isExpected: isResult, transport: this.#loads },
-      milliseconds(timeout),
-    )
-    return { ...versionOf(raw), changes: raw.changes }
+    const headers = { ...precondition(ifMatch), 'idempotency-key': randomUUID() }
+    const keyed = { ...request, headers, isExpected: isResult, transport: this.#loads }
+    const deadline = performance.now() + milliseconds(timeout)
+    const delays = pauses(1000)
+    while (true) {
+      try {
+        const raw = await this.#api.send(keyed, deadline - performance.now())
+        return { ...versionOf(raw), changes: raw.changes }
+      } catch (error) {
+        const pause = delays.next().value
+        if (!isLost(error) || performance.now() + pause > deadline || !(await this.#isDaemonThere())) throw error
+        await sleep(pause)
+      }
+    }
   }
+
+  async #isDaemonThere() {
+    try {
+      await this.#api.send({ method: 'GET', path: '/v1/session', isExpected: (body) => Array.isArray(body?.roles) })
+      return true
+    } catch {
+      return false
+    }
+  }
+}
+
+/**
+ * Whether the connection was cut, or a proxy has responded that it gave up.
+ * @param {unknown} error
+ */
+function isLost(error) {
+  if (error instanceof Unavailable) return error.code === ''
+  return error instanceof ConnectionFailed && !(error instanceof UnexpectedResponse) && error.wasSent
 }
 
 /** @param {string} type */

@@ -1,21 +1,24 @@
 """The requests that manage deployments and schedules, and read their usage.
 
-A request that changes a deployment or deletes a schedule is sent only once. If its response were lost, a retry would
-fail its own `If-Match`, find nothing to delete, or report that nothing has changed.
+A deletion is sent only once. If its response were lost, a retry would find nothing to delete.
 """
 
+import asyncio
 import json
+import secrets
 from dataclasses import dataclass
 from datetime import date
 from typing import Any
 from urllib.parse import quote, urlencode
 
+from ...errors import ConnectionFailed, JobqError, Unavailable, UnexpectedResponse
 from ...values.duration import Duration, seconds
 from ...values.encoding import Confidential, encode
 from ...values.job_type import TypeName, name_of
 from ..deployment import DeployedType, DeployedVersion, Deployment, DeployResult
 from ..schedule import Schedule
 from ..usage import Usage
+from .retries import Retries
 from .transport import Transport, json_as, no_content
 
 # The default timeout of a request that loads code. The daemon may have to compile it first, which can take minutes.
@@ -33,6 +36,11 @@ class _Versions:
 
 
 @dataclass
+class _Session:
+    roles: list[str]
+
+
+@dataclass
 class _UsagePage:
     usage: list[Usage]
     next: str | None
@@ -47,8 +55,7 @@ async def deploy(
     timeout: Duration,
 ) -> DeployResult:
     path = _type_path(type) + ("?dry_run=true" if dry_run else "")
-    headers = _precondition(if_match)
-    return await transport.send("PUT", path, body, json_as(DeployResult), timeout=seconds(timeout), headers=headers)
+    return await _load(transport, "PUT", path, body, if_match, timeout)
 
 
 async def get(transport: Transport, type: TypeName[Any]) -> Deployment:
@@ -70,8 +77,7 @@ async def restore(
 ) -> DeployResult:
     path = f"{_type_path(type)}/restore"
     body = encode({"version": version}, "request")
-    headers = _precondition(if_match)
-    return await transport.send("POST", path, body, json_as(DeployResult), timeout=seconds(timeout), headers=headers)
+    return await _load(transport, "POST", path, body, if_match, timeout)
 
 
 async def delete(transport: Transport, type: TypeName[Any], if_match: str | None) -> None:
@@ -99,6 +105,42 @@ async def usage(
         if page.next is None:
             return entries
         query["since"] = page.next
+
+
+async def _load(
+    transport: Transport, method: str, path: str, body: bytes, if_match: str | None, timeout: Duration
+) -> DeployResult:
+    """Sends a request that makes the daemon load code, which may take longer than a proxy waits.
+
+    If the response is lost although the daemon is still there, the request is repeated with the same key, and so waits
+    for the same work.
+    """
+    headers = {**_precondition(if_match), "Idempotency-Key": secrets.token_hex(16)}
+    parse = json_as(DeployResult)
+    retries = Retries(seconds(timeout))
+    while True:
+        try:
+            return await transport.send(method, path, body, parse, timeout=retries.time_left(), headers=headers)
+        except JobqError as error:
+            delay = retries.delay_after(error)
+            if delay is None or not _is_lost(error) or not await _is_daemon_there(transport):
+                raise
+        await asyncio.sleep(delay)
+
+
+def _is_lost(error: JobqError) -> bool:
+    """Whether the connection was cut, or a proxy has responded that it gave up."""
+    if isinstance(error, Unavailable):
+        return error.code == ""
+    return isinstance(error, ConnectionFailed) and not isinstance(error, UnexpectedResponse) and error.outcome_unknown
+
+
+async def _is_daemon_there(transport: Transport) -> bool:
+    try:
+        await transport.send("GET", "/v1/session", None, json_as(_Session))
+    except JobqError:
+        return False
+    return True
 
 
 def _type_path(type: TypeName[Any]) -> str:
