@@ -1,6 +1,11 @@
 //! Streams: what changes in the queue, and the log of a job while it runs.
 
-use serde_json::json;
+use std::io::{BufRead as _, BufReader, Read as _};
+use std::net::Shutdown;
+use std::thread;
+use std::time::Duration;
+
+use serde_json::{Value, json};
 
 use super::client::Served;
 
@@ -33,4 +38,55 @@ fn a_log_is_sent_while_the_job_runs() {
     served.send("POST", &format!("/v1/jobs/{id}/cancel"), &[], "");
     assert_eq!(log.next("end", |_| true).0, json!({ "status": "cancelled" }));
     log.await_end();
+}
+
+#[test]
+fn a_client_that_reconnects_to_a_log_gets_each_line_once() {
+    let served = Served::external("");
+    let id = served.add(&json!({}));
+    let log = |lease: &Value, messages: &[&str]| {
+        let lines: Vec<Value> = messages.iter().map(|message| json!({ "level": "info", "message": message })).collect();
+        served.done("log", lease, &json!({ "lines": lines }));
+    };
+    let lease = served.lease();
+    log(&lease, &["a", "b"]);
+    served.done("snooze", &lease, &json!({ "for_ms": 0 }));
+    let lease = served.lease();
+    log(&lease, &["c"]);
+
+    // A browser keeps the URL, and sends the id of the last event that it has received.
+    let path = format!("/v1/jobs/{id}/logs?after=1");
+    let mut last = String::new();
+    for expected in ["b", "c", "d", "e"] {
+        if expected == "d" {
+            log(&lease, &["d", "e"]);
+        }
+        let (line, id) = served.follow(&path, &[("Last-Event-ID", &last)]).next("line", |_| true);
+        assert_eq!(line["message"], expected);
+        last = id.unwrap();
+    }
+
+    served.done("complete", &lease, &json!({}));
+    let rest = served.follow(&path, &[("Last-Event-ID", &last)]).rest();
+    assert!(!rest.contains("event: line") && rest.contains("event: end"), "{rest}");
+    let reconnect = |id| served.send("GET", &path, &[("Accept", "text/event-stream"), ("Last-Event-ID", id)], "");
+    assert_eq!(reconnect(rest.lines().find_map(|line| line.strip_prefix("id: ")).unwrap()).status, 204);
+    reconnect("nonsense").problem(400, "bad_request");
+}
+
+#[test]
+fn the_only_client_of_the_feed_gets_the_events_that_happened_while_it_was_away() {
+    let served = Served::external("");
+    let mut stream = served.begin("", "GET /v1/events", "", 0);
+    let mut lines = BufReader::new(stream.try_clone().unwrap()).lines().map_while(Result::ok);
+    let last = lines.find_map(|line| Some(line.strip_prefix("id: ")?.to_owned())).unwrap();
+    // The daemon closes its side once it has noticed the disconnection.
+    stream.shutdown(Shutdown::Write).unwrap();
+    _ = stream.read_to_end(&mut Vec::new());
+
+    let id = served.add(&json!({}));
+    served.post(&format!("/v1/jobs/{id}/cancel"), "");
+    // The daemon polls four times a second, so it has the time to find that nobody is reading.
+    thread::sleep(Duration::from_secs(1));
+    served.follow("/v1/events", &[("Last-Event-ID", &last)]).next("job", |job| job["id"] == id.as_str());
 }

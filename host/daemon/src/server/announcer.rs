@@ -1,4 +1,4 @@
-//! Polls the queue for changes and publishes them to the event feed while it has subscribers.
+//! Polls the queue for changes and publishes them to the event feed while it has subscribers, and shortly afterwards.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,6 +8,7 @@ use jobq_queue::{Filter, JobSummary, JobTime, Moment, Order, Outcome, PluginRepo
 use jobq_worker::{FailedAttempt, Failures};
 use serde::Serialize;
 use tokio::sync::broadcast;
+use tokio::time;
 
 use super::app::App;
 use crate::api::fleet::daemons::running;
@@ -21,6 +22,9 @@ const PAUSE: Duration = Duration::from_millis(250);
 
 /// How often to check whether the feed still has readers.
 const CHECK: Duration = Duration::from_secs(5);
+
+/// How long events are still published after the last reader has left, so that it finds them when it reconnects.
+const LINGER: Duration = Duration::from_secs(60);
 
 /// The maximum number of `job` events per poll. Further jobs are only counted, in a `skipped` event.
 const MAX_ANNOUNCED: usize = 5;
@@ -74,13 +78,17 @@ pub(super) async fn run(app: Arc<App>, failures: Failures) {
         app.feed.joined().await;
         let mut notifier = app.notifier.listen();
         let mut seen = Seen::new(failures.subscribe(), app.reads.now());
-        while app.feed.has_readers() {
+        let mut deadline = time::Instant::now() + LINGER;
+        while app.feed.has_readers() || time::Instant::now() < deadline {
+            if app.feed.has_readers() {
+                deadline = time::Instant::now() + LINGER;
+            }
             // An error can be ignored, because the next poll announces whatever this poll missed.
             _ = seen.announce(&app).await;
-            tokio::time::sleep(PAUSE).await;
+            time::sleep(PAUSE).await;
             tokio::select! {
                 changed = notifier.changed() => if changed.is_err() { return },
-                () = tokio::time::sleep(CHECK) => {}
+                () = time::sleep(CHECK) => {}
             }
         }
     }

@@ -46,6 +46,8 @@ const SORT: &str = "`created` or `ended` (latest first), or `scheduled` (earlies
 const INCLUDE: &str = "Any of `contents` (each job's payload, result and whole error), `outlook` and `prefix`, \
                        separated by commas.";
 
+const LAST_EVENT: &str = "The id of the last event received. The stream resumes after it.";
+
 const TRACE: &str = "The trace to continue, for jobs that have no `traceparent` field.";
 
 /// Builds the router and its OpenAPI description together, so that they can't disagree.
@@ -221,6 +223,7 @@ fn reading(routes: Routes) -> Routes {
                     .scoped()
                     .lane(logs::lane)
                     .query("after", "The `next` value of the previous response, or a number of lines to skip.")
+                    .header("Last-Event-ID", LAST_EVENT)
             },
             logs::logs,
         )
@@ -230,11 +233,7 @@ fn reading(routes: Routes) -> Routes {
         .get(
             "/v1/events",
             "Stream changes to the queue as server-sent events",
-            |it| {
-                it.details(details::EVENTS)
-                    .lane(|_| Lane::Stream)
-                    .header("Last-Event-ID", "The id of the last event received. The stream resumes after it.")
-            },
+            |it| it.details(details::EVENTS).lane(|_| Lane::Stream).header("Last-Event-ID", LAST_EVENT),
             events::events,
         )
 }

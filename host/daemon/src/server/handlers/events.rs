@@ -7,11 +7,12 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::extract::State;
 use axum::http::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderName};
-use axum::response::IntoResponse;
+use axum::response::{IntoResponse, NoContent};
 use futures_util::stream::unfold;
 use jobq_queue::{Id, LogCursor, StoreError};
 use serde::Serialize;
 
+use super::log_position;
 use crate::api::format::enums::JobStatus;
 use crate::api::jobs::job::LogLine;
 use crate::server::app::App;
@@ -23,6 +24,9 @@ use crate::server::response::Events;
 const EVENT_STREAM: &str = "text/event-stream";
 
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
+
+/// The id of the event that ends the stream of a log.
+const END_ID: &str = "end";
 
 /// Tells nginx not to buffer events.
 const PROXY_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
@@ -46,8 +50,7 @@ pub(crate) async fn events(
     headers: HeaderMap,
 ) -> Result<Events, Problem> {
     parameters.end()?;
-    let last = headers.get(LAST_EVENT_ID).and_then(|last| last.to_str().ok());
-    let reader = app.feed.read(last);
+    let reader = app.feed.read(last_event_id(&headers));
     Ok(respond(EventStream { app, source: Source::Feed(reader) }))
 }
 
@@ -57,8 +60,23 @@ pub(crate) fn wants_events(headers: &HeaderMap) -> bool {
 }
 
 /// Streams a job's log: a `line` event for each line as it is written, then `end` with the job's final state.
-pub(crate) fn log(app: Arc<App>, id: Id) -> Events {
-    respond(EventStream { app, source: Source::Log(id, LogCursor::default()) })
+///
+/// The stream starts at `after`, unless the client is reconnecting. A browser keeps its URL when it reconnects, so
+/// `Last-Event-ID` comes first.
+pub(crate) fn log(app: Arc<App>, id: Id, after: LogCursor, headers: &HeaderMap) -> Result<Events, Problem> {
+    let cursor = match last_event_id(headers) {
+        None => after,
+        // A browser reconnects whenever a stream ends, until it gets this status.
+        Some(END_ID) => return Ok(Events(NoContent.into_response())),
+        Some(last) => log_position::parse(last).map_err(|_| {
+            Problem::bad_request("`Last-Event-ID` is not the id of a line of a log").hint("leave it out to start over")
+        })?,
+    };
+    Ok(respond(EventStream { app, source: Source::Log(id, cursor) }))
+}
+
+fn last_event_id(headers: &HeaderMap) -> Option<&str> {
+    headers.get(LAST_EVENT_ID)?.to_str().ok().filter(|id| !id.is_empty())
 }
 
 fn respond(stream: EventStream) -> Events {
@@ -138,10 +156,15 @@ async fn new_lines(app: &App, id: &Id, cursor: &mut LogCursor) -> Result<Chunk, 
     let status = app.reads.find(id).await?.map(|job| job.status);
     let page = app.reads.logs(id, *cursor).await?;
     *cursor = page.next;
-    let mut text: String = page.lines.iter().map(|line| event("line", &LogLine::from(line), None)).collect();
+    let mut text = String::new();
+    for (index, line) in page.lines.iter().enumerate() {
+        let position = log_position::format(log_position::after_line(&page, index));
+        text += &event("line", &LogLine::from(line), Some(&position));
+    }
     let has_ended = !page.has_more && status.is_none_or(|status| status.is_terminal());
     if has_ended {
-        text += &event("end", &End { status: status.map(JobStatus) }, None);
+        // The id comes first, so that the last line of the stream is the one with the job's state.
+        text += &format!("id: {END_ID}\n{}", event("end", &End { status: status.map(JobStatus) }, None));
     }
     Ok(Chunk { text: text.into(), is_last: has_ended })
 }

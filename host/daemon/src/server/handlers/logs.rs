@@ -1,6 +1,5 @@
 //! `GET /v1/jobs/{id}/logs`: a job's log.
 
-use std::num::ParseIntError;
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
@@ -10,6 +9,7 @@ use jobq_queue::{Id, LogCursor, Store, StoreError};
 use serde_json::{Map, Value};
 
 use super::events::{self, wants_events};
+use super::log_position;
 use crate::api::jobs::job::{LogLine, Logs};
 use crate::server::app::App;
 use crate::server::limits::capacity::Lane;
@@ -33,16 +33,16 @@ pub(crate) async fn logs(
     mut parameters: Parameters,
     headers: HeaderMap,
 ) -> Result<JsonOrEvents<Logs>, Problem> {
-    let after = parameters.parsed("after", parse_cursor)?.unwrap_or_default();
+    let after = parameters.parsed("after", log_position::parse)?.unwrap_or_default();
     parameters.end()?;
     let id = View::new(&app, &client).resolve(&id).await?;
     if wants_events(&headers) {
-        return Ok(JsonOrEvents::Events(events::log(app, id)));
+        return events::log(app, id, after, &headers).map(JsonOrEvents::Events);
     }
 
     let mut pages = LogPages { id, cursor: after, has_more: true, read: 0 };
     let lines = pages.next(&*app.reads).await?;
-    let logs = Logs { lines, next: format_cursor(pages.cursor), more: pages.has_more };
+    let logs = Logs { lines, next: log_position::format(pages.cursor), more: pages.has_more };
     Ok(JsonOrEvents::Json(Paged::new(logs, pages, &app.reads)))
 }
 
@@ -59,20 +59,6 @@ struct LogPages {
     has_more: bool,
     /// The number of lines read so far.
     read: usize,
-}
-
-fn format_cursor(cursor: LogCursor) -> String {
-    match cursor {
-        LogCursor::Skip(lines) => lines.to_string(),
-        LogCursor::After { lease, line } => format!("{lease}.{line}"),
-    }
-}
-
-fn parse_cursor(text: &str) -> Result<LogCursor, ParseIntError> {
-    match text.split_once('.') {
-        Some((lease, line)) => Ok(LogCursor::After { lease: lease.parse()?, line: line.parse()? }),
-        None => Ok(LogCursor::Skip(text.parse()?)),
-    }
 }
 
 impl LaterPages for LogPages {
@@ -95,7 +81,7 @@ impl LaterPages for LogPages {
 
     fn closing_fields(&self) -> Map<String, Value> {
         Map::from_iter([
-            ("next".to_owned(), format_cursor(self.cursor).into()),
+            ("next".to_owned(), log_position::format(self.cursor).into()),
             ("more".to_owned(), self.has_more.into()),
         ])
     }

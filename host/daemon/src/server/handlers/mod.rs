@@ -10,6 +10,7 @@ pub(crate) mod events;
 pub(crate) mod health;
 pub(crate) mod history;
 pub(crate) mod jobs;
+mod log_position;
 pub(crate) mod logs;
 pub(crate) mod metrics;
 pub(crate) mod plugins;

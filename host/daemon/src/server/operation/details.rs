@@ -106,10 +106,11 @@ To preview the change, send `dry_run`. More jobs may match by the time you confi
 `selection` as `only` to change just the jobs that were counted.";
 
 pub(in crate::server) const LOGS: &str = "\
-The stream has a `line` event for each log line, then an `end` event with the job's final `status`.";
+The stream has a `line` event for each log line, then an `end` event with the job's final `status`. It starts \
+at `after`, or after the event in `Last-Event-ID`, so a client that reconnects gets each line once.";
 
 pub(in crate::server) const EVENTS: &str = "\
-Reconnect with `Last-Event-ID` to receive the recent events that you missed. A busy queue skips `job` events, so use \
+Reconnect to the same daemon within a minute, with `Last-Event-ID`, to receive the events that you missed. A busy queue skips `job` events, so use \
 `GET /v1/jobs/{id}?wait=60s` to wait for a particular job.
 
 | Event | Sent when | Fields |
