@@ -5,7 +5,7 @@ use std::fs;
 
 use serde_json::json;
 
-use super::support::{returning, start, wasm, with};
+use super::support::{returning, settings, start, wasm, with};
 use crate::cli::plugin_build::{add_component, save};
 use crate::project::{CommandOutput, TestProject};
 use crate::server::client::Served;
@@ -311,4 +311,18 @@ fn the_commands_that_use_the_database_know_deployed_types() {
     assert_eq!(project.jobq(&["plugin", "run", "--job", &id]).stdout.trim_end(), "version two");
     project.assert_exit(&["enqueue", "acme.b"], 3, "did you mean `acme.a`?");
     assert_eq!(project.jobq(&["check"]).code, 0);
+}
+
+#[test]
+fn the_refusal_of_an_external_type_with_a_table_on_the_daemon_says_what_to_delete() {
+    let table = "[jobs.'acme.report']\nhandler = 'external'\n";
+    let served = start(table);
+    let laptop = TestProject::at(None, table);
+    let refused = served.remote(&laptop, &["deploy"]);
+    let remedy = "delete `[jobs.\"acme.report\"]` from jobq.toml";
+    assert!(refused.code == 4 && refused.stderr.contains(remedy), "{refused:?}");
+
+    served.reload(&settings(""));
+    let deployed = served.remote(&laptop, &["deploy"]);
+    assert_eq!(deployed.code, 0, "{deployed:?}");
 }

@@ -10,6 +10,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use jobq_hosting::{DeployError, Draft, DraftCode, DraftSecrets, Precondition};
 use jobq_queue::Digest;
+use jobq_sandbox::table_of;
 use jobq_worker::authorization::Denial;
 use serde::de::DeserializeOwned;
 
@@ -96,9 +97,13 @@ impl From<DeployError> for Problem {
                 .hint("the operator allows it with `wasm = true` in the plan"),
             DeployError::Suspended(suspension) => Denial::Suspended(suspension).into(),
             DeployError::TooLarge { .. } => Self::too_large(detail),
+            DeployError::FromFile(job_type) => Self::new(StatusCode::CONFLICT, "wrong_state", detail).hint(format!(
+                "on each daemon, delete `{}` from jobq.toml, even if the type is external, delete its plugin file if it \
+                 has one, and run `jobq reload`; a deployed type gets its settings from the release",
+                table_of(job_type.as_str())
+            )),
             DeployError::OutOfService(_)
             | DeployError::NeedsRestart { .. }
-            | DeployError::FromFile(_)
             | DeployError::Schedule(_)
             | DeployError::NoRollback(..)
             | DeployError::Contended => Self::new(StatusCode::CONFLICT, "wrong_state", detail),
