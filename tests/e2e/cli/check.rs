@@ -224,3 +224,16 @@ fn a_broken_plugin_does_not_stand_in_the_way_of_a_reload() {
     project.configure("[worker]\nconcurrency = 0\n");
     assert_eq!(project.jobq(&["check", "--settings-only"]).code, 2);
 }
+
+#[test]
+fn the_shared_grants_of_an_external_type_are_noted_unless_its_worker_applies_them() {
+    let project = TestProject::new(
+        "[grants.common]\nhttp = ['https://api.example.com']\nenv = { A = 'b' }\n\
+         [grants.variables]\nenv = { C = 'd' }\n\
+         [jobs.report]\nhandler = 'external'\ngrants = ['common', 'variables']\n\
+         [jobs.quiet]\nhandler = 'external'\ngrants = ['variables']\n",
+    );
+    let notes = notes(&project);
+    let expected = "jobq.toml:8: `report` is external, so these shared `grants` aren't enforced: `http` of `common`.";
+    assert!(notes.contains(expected) && !notes.contains("`quiet`"), "{notes}");
+}

@@ -1,5 +1,6 @@
 //! `jobq check`: reports problems in the settings, the plugins and the machine, without running a handler.
 
+mod external;
 pub(crate) mod memory_limit;
 pub(crate) mod requirements;
 
@@ -191,7 +192,7 @@ fn inspect(settings: &Settings, deployed: &BTreeSet<String>) -> anyhow::Result<F
     check_directories(settings, &written, deployed, &mut findings);
     check_plugins(settings, &written, &types, deployed, &mut findings)?;
     note_unused_files(settings, &written, &types, &mut findings);
-    note_unenforced_keys(settings, &written, &mut findings);
+    findings.notes.extend(external::unenforced_settings(settings, &written));
     check_named_types(settings, &written, &types, deployed, &mut findings);
     findings.external = settings.worker.job_types.external().map(ToString::to_string).collect();
     findings.schedules = settings.worker.schedules.iter().flatten().filter_map(next_occurrences).collect();
@@ -431,26 +432,6 @@ fn note_unused_files(settings: &Settings, written: &Written, types: &PluginTypes
         findings.notes.push(written.note(&["jobs", name, "handler"], &message));
     }
     findings.notes.extend(types.unused().iter().map(ToString::to_string));
-}
-
-/// Adds a note for each external type that has grants or limits of the sandbox.
-fn note_unenforced_keys(settings: &Settings, written: &Written, findings: &mut Findings) {
-    for name in settings.worker.job_types.external().map(|name| name.as_str()) {
-        let keys = jobq_config::SANDBOX_KEYS.iter().filter(|key| written.has_key(name, key));
-        let keys = keys.filter(|key| !matches!(**key, "env" | "secrets" | "grants"));
-        let keys: Vec<String> = keys.map(|key| format!("`{key}`")).collect();
-        if !keys.is_empty() {
-            let note = format!(
-                "`{name}` is external, so these settings aren't enforced: {}. Its worker has the access of its own \
-                 process",
-                keys.join(", ")
-            );
-            findings.notes.push(written.note(&["jobs", name, "handler"], &note));
-        }
-    }
-    for (name, warning) in settings.unmapped_directories() {
-        findings.notes.push(written.note(&["jobs", name.as_str(), "dirs"], &warning));
-    }
 }
 
 fn check_directories(settings: &Settings, written: &Written, deployed: &BTreeSet<String>, findings: &mut Findings) {
