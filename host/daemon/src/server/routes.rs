@@ -34,6 +34,9 @@ use crate::api::jobs::new_job::JobFields;
 const FORCE: &str = "Set to `true` to enqueue a job type that has no handler yet.";
 const REQUEST_KEY: &str = "A unique value of up to 255 characters that makes the request safe to retry.";
 
+const REPLAYED: &str = "`true` if this is the response to an earlier request with the same `Idempotency-Key`.";
+const DIGEST: &str = "The `digest` of the version, for `If-Match`.";
+
 const PLUGINS_OF_TYPE: &str =
     "Only include this job type and the patterns that match it, all with the grants and limits of this type.";
 
@@ -255,6 +258,8 @@ fn changing(routes: Routes) -> Routes {
                     .query("lock_timeout", LOCK_TIMEOUT)
                     .header("Idempotency-Key", REQUEST_KEY)
                     .header("traceparent", TRACE)
+                    .response_header("Idempotency-Replayed", REPLAYED)
+                    .response_header("Location", "The path of the job.")
             },
             enqueue::add,
         )
@@ -270,6 +275,7 @@ fn changing(routes: Routes) -> Routes {
                     .query("lock_timeout", LOCK_TIMEOUT)
                     .header("Idempotency-Key", REQUEST_KEY)
                     .header("traceparent", TRACE)
+                    .response_header("Idempotency-Replayed", REPLAYED)
             },
             enqueue::add_many,
         )
@@ -344,6 +350,7 @@ fn deploying(routes: Routes) -> Routes {
     )
     .details(details::DEPLOY)
     .max_files(1)
+    .response_header("ETag", DIGEST)
     .query("dry_run", "Set to `true` to check and load the deployment without storing it.");
     let release = loading(Method::POST, "/v1/releases", "Deploy several types and schedules in one transaction")
         .details(details::RELEASE)
@@ -366,7 +373,8 @@ fn deploying(routes: Routes) -> Routes {
         .add(operation(Method::GET, "/v1/deployments", "List deployed job types"), deployments::list)
         .add(deploy, deployments::deploy)
         .add(
-            operation(Method::GET, "/v1/types/{type}", "Get the newest version of a deployed type"),
+            operation(Method::GET, "/v1/types/{type}", "Get the newest version of a deployed type")
+                .response_header("ETag", DIGEST),
             deployments::newest,
         )
         .add(
@@ -377,7 +385,11 @@ fn deploying(routes: Routes) -> Routes {
             operation(Method::GET, "/v1/types/{type}/versions", "List the versions of a deployed type"),
             deployments::versions,
         )
-        .add(loading(Method::POST, "/v1/types/{type}/restore", "Deploy an earlier version again"), deployments::restore)
+        .add(
+            loading(Method::POST, "/v1/types/{type}/restore", "Deploy an earlier version again")
+                .response_header("ETag", DIGEST),
+            deployments::restore,
+        )
         .add(
             operation(Method::PUT, "/v1/schedules/{name}", "Add or replace a schedule; returns 200 if it exists")
                 .query("dry_run", "Set to `true` to check the schedule's fields and its type without storing it."),

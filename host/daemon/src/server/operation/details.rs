@@ -11,7 +11,7 @@ key without a value is `null`. Later versions may add keys, so ignore those you 
 ## Errors
 
 An error response is a `Problem` object with the content type `application/problem+json`. Match on its `code`, because \
-the wording of `detail` and `hint` can change. Responses with status 429 or 503 have a `Retry-After` header.
+the wording of `detail` and `hint` can change. Problems with status 429 or 503 have a `Retry-After` header.
 
 | Code | Status | Meaning |
 |---|---|---|
@@ -20,6 +20,7 @@ the wording of `detail` and `hint` can change. Responses with status 429 or 503 
 | `unauthorized` | 401 | The request needs a valid token. |
 | `forbidden` | 403 | The token lacks a role or job type, the lease belongs to another token, the request is \
 cross-site, or the `Host` isn't allowed. |
+| `over_ceiling` | 403 | A deployment asks for more than its ceiling allows. |
 | `not_found` | 404 | The job, type, schedule or path doesn't exist. |
 | `method_not_allowed` | 405 | The path doesn't support this method. |
 | `timeout` | 408 | The body didn't arrive in time. |
@@ -29,9 +30,16 @@ cross-site, or the `Host` isn't allowed. |
 | `ambiguous_signal` | 409 | The signal is addressed by key, and the key's holder has a successor and isn't waiting for it. |
 | `too_many_signals` | 409 | The job already has 100 signals. |
 | `lease_lost` | 409 | The job was cancelled, timed out or was claimed by another worker. |
+| `step_refused` | 409 | The step doesn't fit the job's history or limits, so the attempt has ended. |
 | `key_conflict` | 409 | The `Idempotency-Key` was used with a different body. |
+| `missing_code` | 409 | The release has to include the files that `missing_code` lists. |
+| `no_secret_key` | 409 | The daemon lacks the `JOBQ_SECRET_KEY` that a deployment's secrets need. |
+| `suspended` | 409 | The tenant is suspended. |
+| `name_overlap` | 409 | The tenant's name is a prefix of the operator's job types. |
+| `precondition_failed` | 412 | The type's newest version doesn't fit `If-Match` or `If-None-Match`. |
 | `too_large` | 413 | The body or a signal's value is too large, or there are too many jobs. |
 | `unsupported_media_type` | 415 | The `Content-Type` is wrong. |
+| `invalid_code` | 422 | A deployment's code doesn't load. |
 | `too_many_requests` | 429 | The jobs would exceed `server.max_pending`, or the write would leave less than `disk_reserve` free. |
 | `internal` | 500 | An unexpected error occurred, usually in the database. |
 | `database_locked` | 503 | The `lock_timeout` expired. Nothing was enqueued, and the request won't be carried out later. |

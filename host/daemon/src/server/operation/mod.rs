@@ -44,9 +44,14 @@ pub(super) struct Operation {
     response: Option<MakeSchema>,
     /// The content type of a non-JSON response.
     text: Option<&'static str>,
-    status: u16,
-    /// Whether a client without the role `read` gets status 204 instead of the response.
-    may_be_withheld: bool,
+    /// Whether an error may be text of that type, instead of a problem.
+    fails_with_text: bool,
+    /// The headers of a successful response, by name.
+    response_headers: Map<String, Value>,
+    /// The statuses that a successful response can have.
+    statuses: &'static [u16],
+    /// Describes when a client gets status 204 instead of the response, if it can.
+    no_content: Option<&'static str>,
     /// Whether middleware applies the `lock_timeout` parameter to the handler.
     pub(super) limits_lock_wait: bool,
     pub(super) policy: Policy,
@@ -70,8 +75,10 @@ impl Operation {
             body: None,
             response: None,
             text: None,
-            status: 200,
-            may_be_withheld: false,
+            fails_with_text: false,
+            response_headers: Map::new(),
+            statuses: &[200],
+            no_content: None,
             limits_lock_wait: false,
             policy: Policy {
                 role: Some(role),
@@ -141,6 +148,12 @@ impl Operation {
         self.parameter(name, "header", about)
     }
 
+    /// Documents a header that a successful response may have.
+    pub(super) fn response_header(mut self, name: &str, about: &str) -> Self {
+        self.response_headers.insert(name.to_owned(), json!({ "description": about, "schema": { "type": "string" } }));
+        self
+    }
+
     fn parameter(mut self, name: &str, location: &str, about: &str) -> Self {
         self.parameters
             .push(json!({ "name": name, "in": location, "description": about, "schema": { "type": "string" } }));
@@ -173,9 +186,9 @@ impl Operation {
         self.has_filter || self.parameters.iter().any(|parameter| parameter["in"] == "query")
     }
 
-    /// Sets the status of a successful response. The default is 200.
-    fn with_status(self, status: u16) -> Self {
-        Self { status, ..self }
+    /// Sets the statuses that a successful response can have. The default is 200.
+    fn with_statuses(self, statuses: &'static [u16]) -> Self {
+        Self { statuses, ..self }
     }
 }
 
@@ -203,32 +216,13 @@ impl Description {
         if operation.has_filter {
             parameters.extend(self.filter_parameters());
         }
-        let problem = self.responses.subschema_for::<Problem>();
-        let mut success = json!({ "description": operation.summary });
-        let mut failure = json!({
-            "description": "An error",
-            "content": { "application/problem+json": { "schema": problem } },
-        });
-        if let Some(response) = operation.response {
-            success["content"] = json!({ "application/json": { "schema": response(&mut self.responses) } });
-        } else if let Some(text) = operation.text {
-            success["content"] = json!({ text: { "schema": { "type": "string" } } });
-            failure["content"][text] = json!({ "schema": { "type": "string" } });
-        }
         let mut described = json!({
             "summary": operation.summary,
             "parameters": parameters,
-            "responses": {
-                operation.status.to_string(): success,
-                "default": failure,
-            },
+            "responses": self.responses_of(operation),
         });
         if let Some(details) = operation.details {
             described["description"] = json!(details);
-        }
-        if operation.may_be_withheld {
-            described["responses"]["204"] =
-                json!({ "description": "Success, with no body because the token lacks the `read` role" });
         }
         if let Some(role) = operation.policy.role {
             described["security"] = json!([{ "token": [role.as_str()] }]);
@@ -239,6 +233,41 @@ impl Description {
         }
         let path = self.paths.entry(operation.path).or_insert_with(|| json!({}));
         path[operation.method.as_str().to_lowercase()] = described;
+    }
+
+    /// Describes the responses of `operation`, by status.
+    fn responses_of(&mut self, operation: &Operation) -> Value {
+        let mut success = json!({ "description": operation.summary });
+        let mut failure = json!({
+            "description": "An error",
+            "headers": {
+                "Retry-After": { "description": "Seconds to wait before a retry.", "schema": { "type": "integer" } },
+                "WWW-Authenticate": { "description": "`Bearer`, with status 401.", "schema": { "type": "string" } },
+            },
+            "content": { "application/problem+json": { "schema": self.responses.subschema_for::<Problem>() } },
+        });
+        if let Some(response) = operation.response {
+            success["content"]["application/json"] = json!({ "schema": response(&mut self.responses) });
+        }
+        if let Some(text) = operation.text {
+            success["content"][text] = json!({ "schema": { "type": "string" } });
+            if operation.fails_with_text {
+                failure["content"][text] = success["content"][text].clone();
+            }
+        }
+        if !operation.response_headers.is_empty() {
+            success["headers"] = operation.response_headers.clone().into();
+        }
+
+        let mut responses = json!({});
+        for status in operation.statuses {
+            responses[status.to_string()] = success.clone();
+        }
+        if let Some(about) = operation.no_content {
+            responses["204"] = json!({ "description": about });
+        }
+        responses["default"] = failure;
+        responses
     }
 
     /// Converts the filter's fields to query parameters. Lists and objects become strings.

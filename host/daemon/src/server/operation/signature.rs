@@ -117,25 +117,27 @@ impl<T: JsonSchema> Output for Paged<T> {
 
 impl<T: JsonSchema> Output for JsonOrEvents<T> {
     fn describe(operation: Operation) -> Operation {
-        operation.responds_with::<T>()
+        let no_content = Some("No body, because the client has already received the end of the stream");
+        Operation { no_content, ..<Events as Output>::describe(operation.responds_with::<T>()) }
     }
 }
 
 impl<T: JsonSchema> Output for Created<T> {
     fn describe(operation: Operation) -> Operation {
-        operation.responds_with::<T>().with_status(201)
+        operation.responds_with::<T>().with_statuses(&[200, 201])
     }
 }
 
 impl<T: JsonSchema> Output for IfReadable<T> {
     fn describe(operation: Operation) -> Operation {
-        Operation { may_be_withheld: true, ..operation.responds_with::<T>() }
+        let no_content = Some("Success, with no body because the token lacks the `read` role");
+        Operation { no_content, ..operation.responds_with::<T>() }
     }
 }
 
 impl Output for NoContent {
     fn describe(operation: Operation) -> Operation {
-        operation.with_status(204)
+        operation.with_statuses(&[204])
     }
 }
 
@@ -159,6 +161,6 @@ impl Output for String {
 
 impl Output for Result<String, (StatusCode, String)> {
     fn describe(operation: Operation) -> Operation {
-        operation.responds_with_text("text/plain")
+        Operation { fails_with_text: true, ..operation.responds_with_text("text/plain") }
     }
 }

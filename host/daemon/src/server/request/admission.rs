@@ -3,8 +3,9 @@
 
 use std::sync::Arc;
 
-use axum::body::Body;
-use axum::extract::{Request, State};
+use axum::body::{Body, Bytes};
+use axum::extract::rejection::RawPathParamsRejection;
+use axum::extract::{RawPathParams, Request, State};
 use axum::http::request::Parts;
 use axum::middleware::Next;
 use axum::response::Response;
@@ -52,6 +53,7 @@ impl Policy {
 pub(crate) async fn admit(
     State((app, policy)): State<(Arc<App>, Policy)>,
     client: Client,
+    path: Result<RawPathParams, RawPathParamsRejection>,
     request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
@@ -59,6 +61,8 @@ pub(crate) async fn admit(
         return Ok(next.run(request).await);
     }
     policy.authorize(&client)?;
+    // A handler's `Path` would refuse the same, but in plain text.
+    path.map_err(|error| Problem::bad_request(format!("cannot read the path: {error}")))?;
     if let Some(tenant) = client.tenant()
         && app.tenants()?.overlap(&tenant).is_some()
     {
