@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use jobq::plugins::CacheOptions;
@@ -14,6 +14,8 @@ use rusqlite::Connection;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use tempfile::TempDir;
+
+use crate::server::proxy::Proxy;
 
 /// The path of the binary under test.
 pub(crate) const JOBQ: &str = env!("CARGO_BIN_EXE_jobq");
@@ -311,7 +313,7 @@ impl TestProject {
     /// Starts a daemon by this command.
     pub(crate) fn start(&self, mut command: Command) -> Daemon {
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
-        let mut daemon = Daemon { child: command.spawn().unwrap(), lines: Arc::default(), next_line: 0 };
+        let mut daemon = Daemon::new(command.spawn().unwrap());
         let stderr = BufReader::new(daemon.child.stderr.take().unwrap());
         std::thread::spawn({
             let lines = daemon.lines.clone();
@@ -324,7 +326,7 @@ impl TestProject {
     pub(crate) fn spawn_with_stderr(&self, stderr: Stdio, variables: &[(&str, &str)]) -> Daemon {
         let mut command = self.command(&["run"]);
         command.envs(variables.iter().copied()).stdin(Stdio::null()).stdout(Stdio::null()).stderr(stderr);
-        Daemon { child: command.spawn().unwrap(), lines: Arc::default(), next_line: 0 }
+        Daemon::new(command.spawn().unwrap())
     }
 
     /// Runs `jobq reload`, once a daemon has announced itself.
@@ -363,9 +365,15 @@ pub(crate) struct Daemon {
     lines: Arc<Mutex<Vec<String>>>,
     /// The index of the line after the one that `await_line` last returned.
     next_line: usize,
+    /// The proxy through which commands reach it, once one has needed it.
+    pub(crate) proxy: OnceLock<Proxy>,
 }
 
 impl Daemon {
+    fn new(child: Child) -> Self {
+        Self { child, lines: Arc::default(), next_line: 0, proxy: OnceLock::new() }
+    }
+
     /// Waits for a line of its log that contains `text`, and that comes after the line that this last returned.
     pub(crate) fn await_line(&mut self, text: &str) -> String {
         let (index, line) = self.await_line_from(self.next_line, text);

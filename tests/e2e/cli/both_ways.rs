@@ -149,7 +149,7 @@ impl Queue {
     }
 
     fn remotely(&self, line: &str) -> String {
-        let url = format!("--url=http://{}", self.served.address);
+        let url = format!("--url={}", self.served.url());
         let mut command = self.laptop.command(&self.arguments(line));
         let output = command.arg(url).env("JOBQ_TOKEN", "root").output().unwrap().into();
         assert!(!self.laptop.path("jobq.db").exists(), "{line}");

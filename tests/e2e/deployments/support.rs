@@ -126,7 +126,7 @@ impl Served {
     /// Returns a command that runs in `project` and reaches this daemon with the token of `acme`.
     pub(crate) fn remote_command(&self, project: &TestProject, args: &[&str]) -> Command {
         let mut command = project.command(args);
-        command.env("JOBQ_URL", format!("http://{}", self.address)).env("JOBQ_TOKEN", "acme");
+        command.env("JOBQ_URL", self.url()).env("JOBQ_TOKEN", "acme");
         command
     }
 

@@ -4,7 +4,7 @@ use std::thread;
 
 use serde_json::json;
 
-use super::client::{Served, status};
+use super::client::{Served, finish};
 
 const SETTINGS: &str = "[jobs.a]\nhandler = 'external'\n";
 const LINES: (&str, &str) = ("Content-Type", "application/x-ndjson");
@@ -97,5 +97,5 @@ fn a_client_that_sends_its_whole_body_before_reading_gets_the_early_response() {
 #[test]
 fn a_declared_length_over_the_limit_is_refused_without_waiting_for_the_body() {
     let served = Served::with("", &[]);
-    assert_eq!(status(&mut served.begin("", "POST /v1/jobs", "", 12 << 20)), 413);
+    assert_eq!(finish(&served.begin("", "POST /v1/jobs", "", 12 << 20), "POST /v1/jobs"), 413);
 }

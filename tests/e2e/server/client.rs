@@ -1,4 +1,4 @@
-//! A daemon that serves HTTP, and a client for it.
+//! A daemon that serves HTTP, and a client for it. Each response must fit the daemon's OpenAPI document.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -9,6 +9,9 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 use ureq::{Agent, Body, BodyReader, http};
 
+use super::conformance::{self, assert_fits};
+use super::proxy::Proxy;
+use super::wire::Message;
 use crate::project::{CommandOutput, Daemon, TestProject};
 
 /// How long a response may take, including a whole stream of events. This is generous, for slow machines.
@@ -20,7 +23,14 @@ pub(crate) fn token(name: &str, roles: &str) -> String {
     format!("[server.tokens.{name}]\nsha256 = \"{sha256}\"\nroles = [{roles}]\n")
 }
 
-/// Reads the status of the response on a raw socket.
+/// Reads the whole response to `request`, such as `GET /livez`, from a raw socket, and returns its status.
+pub(crate) fn finish(stream: &TcpStream, request: &str) -> u16 {
+    let response = Message::read(&mut BufReader::new(stream)).unwrap();
+    response.assert_answers(request);
+    response.status()
+}
+
+/// Reads only the status of the response on a raw socket, so the response isn't checked.
 pub(crate) fn status(stream: &mut TcpStream) -> u16 {
     let mut line = [0; "HTTP/1.1 200".len()];
     stream.read_exact(&mut line).unwrap();
@@ -72,7 +82,22 @@ impl Served {
     pub(crate) fn by(project: TestProject, mut daemon: Daemon) -> Self {
         let ready = daemon.await_any_line("dashboard at http://");
         let address = ready.rsplit("http://").next().unwrap().trim().parse().unwrap();
-        Self { project, daemon, address }
+        let served = Self { project, daemon, address };
+        conformance::load(|| {
+            let mut response = served.request("GET", "/openapi.json", &[], "");
+            serde_json::from_str(&response.body_mut().read_to_string().unwrap()).unwrap()
+        });
+        served
+    }
+
+    /// Returns the proxy that checks the daemon's responses to commands.
+    pub(crate) fn proxy(&self) -> &Proxy {
+        self.daemon.proxy.get_or_init(|| Proxy::start(self.address))
+    }
+
+    /// Returns the URL for commands, which is that of the [`proxy`](Self::proxy).
+    pub(crate) fn url(&self) -> String {
+        format!("http://{}", self.proxy().address)
     }
 
     /// Starts a daemon that serves each of the test guests `plugins` as a job type of the same name.
@@ -119,7 +144,9 @@ impl Served {
     /// Sends a request and reads the response. `Host` is set automatically unless `headers` has it.
     pub(crate) fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Response {
         let (head, mut body) = self.request(method, path, headers, body).into_parts();
-        Response { status: head.status.as_u16(), headers: head.headers, body: body.read_to_string().unwrap() }
+        let body = body.read_to_string().unwrap();
+        assert_fits(method, path, head.status.as_u16(), &head.headers, Some(body.as_bytes()));
+        Response { status: head.status.as_u16(), headers: head.headers, body }
     }
 
     /// Sends JSON with a token.
@@ -152,6 +179,7 @@ impl Served {
         _ = stream.write_all(format!("{head}Content-Length: {length}\r\n\r\n{}", " ".repeat(length)).as_bytes());
         let mut response = Vec::new();
         _ = stream.read_to_end(&mut response);
+        Message::read(&mut response.as_slice()).unwrap().assert_answers(&head);
         String::from_utf8(response).unwrap()
     }
 
@@ -180,6 +208,7 @@ impl Served {
     pub(crate) fn follow(&self, path: &str, headers: &[(&str, &str)]) -> Events {
         let response = self.request("GET", path, &[&[("Accept", "text/event-stream")], headers].concat(), "");
         assert_eq!(response.status(), 200, "{response:?}");
+        assert_fits("GET", path, 200, response.headers(), None);
         Events(BufReader::new(response.into_body().into_reader()))
     }
 }

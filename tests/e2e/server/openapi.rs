@@ -82,16 +82,6 @@ const OPERATIONS: &[&str] = &[
     "get /v1/workers",
 ];
 
-/// Returns the schema of a response, together with the schemas that it refers to.
-fn schema(description: &Value, method: &str, path: &str, status: u16) -> Value {
-    let response = &description["paths"][path][method]["responses"];
-    let response = response.get(status.to_string()).unwrap_or(&response["default"]);
-    let content = response["content"].as_object().unwrap_or_else(|| panic!("{method} {path} {status}: {response}"));
-    let mut schema = content.values().next().unwrap()["schema"].clone();
-    schema["components"] = description["components"].clone();
-    schema
-}
-
 #[gate_test]
 fn every_route_is_described_and_responds_as_described() {
     let settings =
@@ -111,12 +101,9 @@ fn every_route_is_described_and_responds_as_described() {
     let parent = served.project.enqueue("echo", "1", &[]);
     let waiting = served.project.enqueue("echo", "1", &["--in", "1h", "--after", &parent]);
     served.post("/v1/types/answers/pause", "{}");
-    let check = |method: &str, path: &str, at: &str, body: &str| {
-        let response = served.with_json(&method.to_uppercase(), at, body);
-        let schema = schema(&description, method, path, response.status);
-        let validator = jsonschema::validator_for(&schema).unwrap();
-        let errors: Vec<String> = validator.iter_errors(&response.json()).map(|error| error.to_string()).collect();
-        assert!(errors.is_empty(), "{method} {at}: {errors:#?}\n{}", response.body);
+    // The client checks each response against the description.
+    let check = |method: &str, path: &str, body: &str| {
+        let response = served.with_json(&method.to_uppercase(), path, body);
         assert_ne!(response.json(), json!({}));
     };
     for path in [
@@ -136,47 +123,42 @@ fn every_route_is_described_and_responds_as_described() {
         "/v1/types",
         "/v1/usage",
     ] {
-        check("get", path, path, "");
+        check("get", path, "");
     }
     let worker = served.get("/v1/daemons")["daemons"][0]["worker"].as_str().unwrap().to_owned();
     for operation in ["pause", "resume"] {
-        check("post", &format!("/v1/daemons/{{worker}}/{operation}"), &format!("/v1/daemons/{worker}/{operation}"), "");
+        check("post", &format!("/v1/daemons/{worker}/{operation}"), "");
     }
-    check("post", "/v1/signals", "/v1/signals", &json!({ "id": waiting, "name": "go" }).to_string());
+    check("post", "/v1/signals", &json!({ "id": waiting, "name": "go" }).to_string());
     for id in [&dead, &waiting] {
-        check("get", "/v1/jobs/{id}", &format!("/v1/jobs/{id}"), "");
-        check("get", "/v1/jobs/{id}/logs", &format!("/v1/jobs/{id}/logs"), "");
-        check("get", "/v1/jobs/{id}/replay", &format!("/v1/jobs/{id}/replay"), "");
-        check("post", "/v1/jobs/wait", "/v1/jobs/wait", &json!({ "ids": [id, &dead] }).to_string());
-        check("get", "/v1/jobs/{id}/why", &format!("/v1/jobs/{id}/why"), "");
+        check("get", &format!("/v1/jobs/{id}"), "");
+        check("get", &format!("/v1/jobs/{id}/logs"), "");
+        check("get", &format!("/v1/jobs/{id}/replay"), "");
+        check("post", "/v1/jobs/wait", &json!({ "ids": [id, &dead] }).to_string());
+        check("get", &format!("/v1/jobs/{id}/why"), "");
     }
-    check("patch", "/v1/jobs/{id}", &format!("/v1/jobs/{waiting}"), r#"{"priority": 3}"#);
-    check("post", "/v1/jobs/{id}/retry", &format!("/v1/jobs/{dead}/retry"), "{}");
-    check("post", "/v1/jobs/{id}/cancel", &format!("/v1/jobs/{waiting}/cancel"), "");
-    check("get", "/v1/jobs/{id}", "/v1/jobs/0193a5c2-0000", "");
-    check("post", "/v1/jobs", "/v1/jobs", r#"{"type": "echo"}"#);
-    check("post", "/v1/jobs", "/v1/jobs", r#"{"type": 1}"#);
-    check("post", "/v1/jobs/bulk", "/v1/jobs/bulk", r#"[{"type": "echo"}]"#);
-    check("post", "/v1/jobs/bulk", "/v1/jobs/bulk", "[5]");
+    check("patch", &format!("/v1/jobs/{waiting}"), r#"{"priority": 3}"#);
+    check("post", &format!("/v1/jobs/{dead}/retry"), "{}");
+    check("post", &format!("/v1/jobs/{waiting}/cancel"), "");
+    check("get", "/v1/jobs/0193a5c2-0000", "");
+    check("post", "/v1/jobs", r#"{"type": "echo"}"#);
+    check("post", "/v1/jobs", r#"{"type": 1}"#);
+    check("post", "/v1/jobs/bulk", r#"[{"type": "echo"}]"#);
+    check("post", "/v1/jobs/bulk", "[5]");
     for operation in ["retry", "cancel", "delete"] {
         let path = format!("/v1/jobs/{operation}");
-        check("post", &path, &path, r#"{"all": true, "dry_run": true}"#);
-        check("post", &path, &path, r#"{"all": true}"#);
+        check("post", &path, r#"{"all": true, "dry_run": true}"#);
+        check("post", &path, r#"{"all": true}"#);
     }
     let invoice = served.project.enqueue("invoice", "1", &["--tag", "a=b"]);
-    check("post", "/v1/work/claim", "/v1/work/claim", r#"{"types": ["invoice"]}"#);
+    check("post", "/v1/work/claim", r#"{"types": ["invoice"]}"#);
     served.post(&format!("/v1/jobs/{invoice}/cancel"), "");
-    check("post", "/v1/work/renew", "/v1/work/renew", r#"{"leases": ["1.1.web~1"]}"#);
-    check("post", "/v1/work/complete", "/v1/work/complete", r#"{"lease": "1.1.web~1"}"#);
-    check("post", "/v1/work/complete/batch", "/v1/work/complete/batch", r#"{"completions": [{"lease": "1.1.web~1"}]}"#);
-    check("get", "/v1/workers", "/v1/workers", "");
-    check("post", "/v1/types/{type}/resume", "/v1/types/answers/resume", "");
+    check("post", "/v1/work/renew", r#"{"leases": ["1.1.web~1"]}"#);
+    check("post", "/v1/work/complete", r#"{"lease": "1.1.web~1"}"#);
+    check("post", "/v1/work/complete/batch", r#"{"completions": [{"lease": "1.1.web~1"}]}"#);
+    check("get", "/v1/workers", "");
+    check("post", "/v1/types/answers/resume", "");
     for operation in ["run", "pause", "resume"] {
-        check(
-            "post",
-            &format!("/v1/schedules/{{name}}/{operation}"),
-            &format!("/v1/schedules/nightly/{operation}"),
-            "",
-        );
+        check("post", &format!("/v1/schedules/nightly/{operation}"), "");
     }
 }

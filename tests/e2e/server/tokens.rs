@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Served, status, token};
+use super::client::{Served, finish, token};
 
 const CLAIM: &str = r#"{"types": ["invoice"], "worker": "web~1@bob"}"#;
 
@@ -66,14 +66,15 @@ fn revoking_or_narrowing_a_token_ends_its_streams_polls_and_uploads() {
     // A request gets 403 or 404 instead if it reaches the daemon only after the reload.
     for (changed, expected) in [(settings("new", ""), &[401][..]), (settings("ana", "types = []"), &[503, 403, 404])] {
         served.reload(&settings("ana", ""));
-        let mut requests = vec![
-            served.begin("ana", "POST /v1/work/claim?wait=60s", CLAIM, 0),
-            served.begin("ana", &format!("GET /v1/jobs/{id}?wait=60s"), "", 0),
-        ];
-        requests.extend((expected == [401]).then(|| served.begin("ana", "POST /v1/jobs", "{", 1)));
+        let poll = format!("GET /v1/jobs/{id}?wait=60s");
+        let mut requests = vec![("POST /v1/work/claim?wait=60s", CLAIM, 0), (poll.as_str(), "", 0)];
+        requests.extend((expected == [401]).then_some(("POST /v1/jobs", "{", 1)));
+        let begin = |(request, body, missing)| (request, served.begin("ana", request, body, missing));
+        let requests: Vec<_> = requests.into_iter().map(begin).collect();
         let streams = ["/v1/events", &logs].map(|path| served.follow(path, &[("Authorization", "Bearer ana")]));
         served.reload(&changed);
-        for status in requests.iter_mut().map(status) {
+        for (request, stream) in requests {
+            let status = finish(&stream, request);
             assert!(expected.contains(&status), "{status}");
         }
         for stream in streams {

@@ -1,6 +1,6 @@
 //! Erasing a tenant leaves nothing but its usage.
 
-use crate::server::client::status;
+use crate::server::client::finish;
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
@@ -116,7 +116,7 @@ fn a_request_that_began_before_an_erasure_adds_no_job_after_it() {
     served.root().expect(204, "DELETE", "/v1/tenants/acme", &Value::Null);
     _ = request.write_all(b"}");
 
-    assert!(status(&mut request) >= 400);
+    assert!(finish(&request, "POST /v1/jobs") >= 400);
     assert_eq!(served.project.count("SELECT count(*) FROM jobs"), 0);
 }
 
