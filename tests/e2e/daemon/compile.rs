@@ -294,18 +294,18 @@ fn sandbox() -> Sandbox {
 }
 
 /// Waits until `parent` has a compiler process, and returns that process's id.
-fn compiling(parent: u32) -> u32 {
+pub(crate) fn compiling(parent: u32) -> u32 {
     eventually("a plugin to be compiled", || compilers(parent).pop())
 }
 
-fn compilers(parent: u32) -> Vec<u32> {
+pub(crate) fn compilers(parent: u32) -> Vec<u32> {
     needs_linux("/proc");
     let processes = fs::read_dir("/proc").unwrap().flatten();
     let ids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
     ids.filter(|id| stat(*id).is_some_and(|(_, of)| of == parent) && command(*id).contains("compile-plugin")).collect()
 }
 
-fn await_end_of(process: u32) {
+pub(crate) fn await_end_of(process: u32) {
     // The process stays a zombie if no init process reaps it.
     eventually("the compiler to end", || stat(process).is_none_or(|(state, _)| state == "Z").then_some(()));
 }
@@ -329,13 +329,13 @@ fn command(process: u32) -> String {
     String::from_utf8_lossy(&line).replace('\0', " ")
 }
 
-fn send(signal: &str, process: u32) {
+pub(crate) fn send(signal: &str, process: u32) {
     let status = Command::new("kill").args([&format!("-{signal}"), &process.to_string()]).status().unwrap();
     assert!(status.success());
 }
 
 /// Returns a handler that contains a module with `count` unused functions.
-fn with_functions(count: u32) -> Vec<u8> {
+pub(crate) fn with_functions(count: u32) -> Vec<u8> {
     let body = |number: u32| {
         let mut body = vec![0, 0x20, 0];
         for term in 0..20 {

@@ -5,7 +5,7 @@ mod awaited_jobs;
 mod cache;
 mod cancel;
 mod catalogue;
-mod compile;
+pub(crate) mod compile;
 mod crash;
 mod damage;
 mod denials;

@@ -6,6 +6,7 @@ mod deadlines;
 mod fleet;
 mod idle;
 mod interrupted;
+mod lost_responses;
 mod releases;
 pub(crate) mod retention;
 mod schedules;
