@@ -16,6 +16,12 @@ step_format() {
   done
 }
 
+step lint "lint and type-check the new files that the \`clippy\` step doesn't cover"
+step_lint() {
+  python3 -c 'import ensurepip' || apt_install python3-venv
+  python3 -B tools/lint
+}
+
 step clippy "lint the workspace"
 step_clippy() {
   cargo clippy --locked --profile ci --workspace --all-targets -- -D warnings
