@@ -5,7 +5,6 @@ Usage: python3 -B tools/lint [PATH...]
 With paths, it checks only the new files in them.
 """
 
-import subprocess
 import sys
 import time
 from pathlib import Path
@@ -17,7 +16,7 @@ import python
 import rust
 import shell
 import tree
-from commands import CHECKOUT
+from commands import CHECKOUT, CommandFailed
 from kinds import Kind, kind_of
 
 CHECKS = {
@@ -44,8 +43,9 @@ def passes(kind: Kind, files: list[Path]) -> bool:
     started = time.monotonic()
     try:
         findings = [finding for finding in CHECKS[kind](files) if finding]
-    except subprocess.CalledProcessError as error:
-        findings = [f"{error.stdout}{error.stderr}{error}"]
+    except CommandFailed as error:
+        print(f"error: can't check the new {kind.value} files: {error}")
+        return False
     for finding in findings:
         print(finding.rstrip())
     if findings:

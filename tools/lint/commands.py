@@ -1,6 +1,7 @@
 """Runs and installs tools."""
 
 import os
+import shlex
 import subprocess
 from pathlib import Path
 
@@ -8,6 +9,10 @@ CHECKOUT = Path(__file__).resolve().parents[2]
 USER_CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
 CI_CACHE = Path(os.environ.get("JOBQ_CI_CACHE") or USER_CACHE / "jobq-ci").resolve()
 CACHE = CI_CACHE / "lint"
+
+
+class CommandFailed(Exception):
+    """The message has what the command printed."""
 
 
 def run(*command: str | Path, cwd: Path, env: dict[str, str] | None = None) -> subprocess.CompletedProcess[str]:
@@ -19,7 +24,8 @@ def run(*command: str | Path, cwd: Path, env: dict[str, str] | None = None) -> s
 def output(*command: str | Path, cwd: Path, env: dict[str, str] | None = None) -> str:
     """Returns the stdout of a command that must succeed."""
     result = run(*command, cwd=cwd, env=env)
-    result.check_returncode()
+    if result.returncode != 0:
+        raise CommandFailed(f"`{shlex.join(result.args)}` failed:\n{result.stdout}{result.stderr}")
     return result.stdout
 
 
