@@ -21,14 +21,14 @@ use super::db::tls::{ClientCertificate, Tls, Verify};
 /// Where Linux distributions put the server's Unix socket. If this directory doesn't exist, `/tmp` is used.
 const SOCKET_DIRECTORY: &str = "/var/run/postgresql";
 
-/// The values of options that neither the URL nor the environment sets. The timeouts, in seconds, are short so that an
-/// unreachable server is noticed quickly.
+/// The values of options that neither the URL nor the environment sets. The timeouts are short so that an
+/// unreachable server is noticed quickly. As in libpq, `tcp_user_timeout` is in milliseconds, and the others in seconds.
 const DEFAULTS: [(&str, &str); 5] = [
     ("application_name", "jobq"),
     ("connect_timeout", "5"),
     ("keepalives_idle", "10"),
     ("port", "5432"),
-    ("tcp_user_timeout", "10"),
+    ("tcp_user_timeout", "10000"),
 ];
 
 /// `postgres://user:password@host:port/database?option=value`, with the options of libpq. `pgbouncer=true` says that

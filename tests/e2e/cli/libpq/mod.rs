@@ -1,5 +1,8 @@
 //! jobq connects wherever `psql` does. Each case is tried with both, against a real server.
 
+#[cfg(target_os = "linux")]
+mod sockets;
+
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
