@@ -2,7 +2,7 @@
 
 use tokio_postgres::Client;
 
-use super::db::error::Error;
+use super::db::hosts;
 use super::open_error::OpenError;
 use super::url::PostgresUrl;
 
@@ -12,9 +12,7 @@ use super::url::PostgresUrl;
 ///
 /// Fails if the server can't be reached, isn't trusted, or refuses the role.
 pub async fn connect(url: &PostgresUrl) -> Result<Client, OpenError> {
-    let server = url.server();
-    let (client, connection) =
-        server.config_with_password().connect(server.tls.connector()?).await.map_err(Error::from)?;
+    let (client, connection) = hosts::connect(url.server()).await?;
     tokio::spawn(connection);
     Ok(client)
 }

@@ -2,6 +2,7 @@
 
 use thiserror::Error;
 
+use super::db::connect_error::{Cause, ConnectError};
 use super::db::error::Error;
 use super::url::PostgresUrl;
 use crate::TableName;
@@ -123,10 +124,33 @@ impl From<Error> for OpenError {
     fn from(error: Error) -> Self {
         let text = error.to_string();
         match error {
+            Error::Connect(error) => error.into(),
             error if error.is_forbidden() => Self::NotAllowed(text),
-            error if error.is_untrusted() => Self::Untrusted(text),
-            error if error.is_connection_lost() && !error.is_wrong_password() => Self::Unreachable(text),
-            error => Self::Postgres(error.hint().map_or(text.clone(), |hint| format!("{text}\nhint: {hint}"))),
+            error if error.is_connection_lost() => Self::Unreachable(text),
+            error => Self::Postgres(with_hint(text, error.hint())),
         }
+    }
+}
+
+impl From<ConnectError> for OpenError {
+    fn from(error: ConnectError) -> Self {
+        let text = error.to_string();
+        match error.cause {
+            Cause::Unreachable => Self::Unreachable(text),
+            Cause::Password => {
+                let hint = "check the user, and the password in the URL, PGPASSWORD or the password file";
+                Self::Postgres(with_hint(text, Some(hint)))
+            }
+            Cause::Untrusted => Self::Untrusted(text),
+            Cause::Forbidden => Self::NotAllowed(text),
+            Cause::Refused => Self::Postgres(with_hint(text, error.hint.as_deref())),
+        }
+    }
+}
+
+fn with_hint(text: String, hint: Option<&str>) -> String {
+    match hint {
+        Some(hint) => format!("{text}\nhint: {hint}"),
+        None => text,
     }
 }

@@ -5,6 +5,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use super::url::server::Server;
 use super::url::{PostgresUrl, PostgresUrlError};
 use crate::{Durability, ManualClock, TableName};
 
@@ -69,9 +70,8 @@ impl PostgresOptions {
     /// identifies the server and the queue, because several queues may share that directory.
     pub(super) fn worker_prefix(&self) -> OsString {
         let mut server = DefaultHasher::new();
-        let config = &self.url.server().config;
-        let location = (config.get_hosts(), config.get_hostaddrs(), config.get_ports(), config.get_dbname());
-        format!("{location:?}").hash(&mut server);
+        let Server { hosts, config, .. } = self.url.server();
+        (hosts, config.get_dbname()).hash(&mut server);
         format!("{}-{}-{:08x}-", self.schema, self.table, server.finish() as u32).into()
     }
 }

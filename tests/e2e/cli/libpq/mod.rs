@@ -1,5 +1,6 @@
 //! jobq connects wherever `psql` does. Each case is tried with both, against a real server.
 
+mod effects;
 #[cfg(target_os = "linux")]
 mod sockets;
 

@@ -93,7 +93,7 @@ fn an_option_has_the_same_effect_on_the_sockets_of_both() {
     for query in [
         "tcp_user_timeout=25000&keepalives_idle=31&keepalives_interval=7&keepalives_count=4",
         "tcp_user_timeout=0&keepalives=0",
-        "tcp_user_timeout=-1&keepalives=2&keepalives_idle=31",
+        "tcp_user_timeout=-1&keepalives=-1&keepalives_idle=%2031",
     ] {
         assert_eq!(of_jobq(query), of_psql(query), "{query}");
     }

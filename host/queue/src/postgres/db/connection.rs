@@ -17,7 +17,8 @@ use tokio_postgres::{AsyncMessage, Client, CopyInSink, Row, SimpleQueryMessage, 
 
 use super::copy_text::ColumnKind;
 use super::error::{Error, Result};
-use super::handshake::{self, Connected, Transport};
+use super::handshake::{self, Connected};
+use super::login::Transport;
 use super::session_key::SessionKey;
 use super::watchdog::Watchdog;
 use crate::postgres::options::PostgresOptions;

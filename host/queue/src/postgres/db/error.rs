@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use thiserror::Error;
 use tokio_postgres::error::SqlState;
-use tokio_rustls::rustls;
 
+use super::connect_error::{Cause, ConnectError};
+use super::driver_error::{is_lost, text};
 use crate::StoreError;
 
 pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
@@ -15,6 +16,9 @@ pub(crate) enum Error {
     /// The server reported an error, or the connection failed.
     #[error("{}", text(.0))]
     Database(#[from] tokio_postgres::Error),
+    /// No connection was made.
+    #[error(transparent)]
+    Connect(#[from] ConnectError),
     /// jobq itself refused the operation, for the given reason.
     #[error("{0}")]
     Refused(String),
@@ -32,7 +36,7 @@ impl Error {
     pub(crate) fn is_about_the_rows(&self) -> bool {
         match self {
             Self::Refused(_) => true,
-            Self::SequenceWasBehind | Self::Timeout(_) => false,
+            Self::Connect(_) | Self::SequenceWasBehind | Self::Timeout(_) => false,
             // An error without a code is either a lost connection or a value that couldn't be converted.
             Self::Database(error) => match error.code() {
                 Some(code) => matches!(code.code().get(..2), Some("22" | "23" | "54" | "P0")),
@@ -69,7 +73,7 @@ impl Error {
         match self {
             Self::Database(error) => error.code().is_some_and(|code| conflicts.contains(code)),
             Self::SequenceWasBehind => true,
-            Self::Refused(_) | Self::Timeout(_) => false,
+            Self::Connect(_) | Self::Refused(_) | Self::Timeout(_) => false,
         }
     }
 
@@ -80,16 +84,15 @@ impl Error {
         *error.code() == SqlState::UNIQUE_VIOLATION && error.constraint().is_some_and(|name| name.ends_with("_pkey"))
     }
 
-    /// Returns whether the connection is unusable, because it is lost, the server is read-only, or the password is being
-    /// changed.
+    /// Returns whether the connection is unusable, because it is lost, it can't be made, or the server is read-only.
     pub(crate) fn is_connection_lost(&self) -> bool {
-        let Self::Database(error) = self else { return matches!(self, Self::Timeout(_)) };
+        let Self::Database(error) = self else { return matches!(self, Self::Connect(_) | Self::Timeout(_)) };
         match error.code() {
             Some(code) => {
                 let shutdown = [SqlState::ADMIN_SHUTDOWN, SqlState::CRASH_SHUTDOWN, SqlState::CANNOT_CONNECT_NOW];
                 code.code().starts_with("08")
                     || self.is_read_only()
-                    || self.is_wrong_password()
+                    || *code == SqlState::IDLE_SESSION_TIMEOUT
                     || *code == SqlState::TOO_MANY_CONNECTIONS
                     || shutdown.contains(code)
             }
@@ -104,20 +107,12 @@ impl Error {
 
     /// Returns whether the server has refused the password.
     pub(crate) fn is_wrong_password(&self) -> bool {
-        matches!(self, Self::Database(error) if error.code() == Some(&SqlState::INVALID_PASSWORD))
+        matches!(self, Self::Connect(error) if error.cause == Cause::Password)
     }
 
     /// Returns whether the role lacks a privilege.
     pub(crate) fn is_forbidden(&self) -> bool {
         matches!(self, Self::Database(error) if error.code() == Some(&SqlState::INSUFFICIENT_PRIVILEGE))
-    }
-
-    /// Whether the server has a certificate that isn't trusted.
-    pub(crate) fn is_untrusted(&self) -> bool {
-        let Self::Database(error) = self else { return false };
-        let handshake = std::error::Error::source(error).and_then(|source| source.downcast_ref::<std::io::Error>());
-        let reason = handshake.and_then(|error| error.get_ref()).and_then(|error| error.downcast_ref());
-        matches!(reason, Some(rustls::Error::InvalidCertificate(_)))
     }
 
     pub(crate) fn hint(&self) -> Option<&str> {
@@ -146,22 +141,6 @@ impl Error {
     }
 }
 
-fn is_lost(error: &tokio_postgres::Error) -> bool {
-    let is_io = std::error::Error::source(error).is_some_and(|source| source.is::<std::io::Error>());
-    error.is_closed() || is_io
-}
-
-/// Returns the server's message without the prefix that `tokio_postgres` adds. For other errors, includes the cause.
-fn text(error: &tokio_postgres::Error) -> String {
-    match error.as_db_error() {
-        Some(error) => error.message().to_owned(),
-        None => match std::error::Error::source(error) {
-            Some(source) => format!("{error}: {source}"),
-            None => error.to_string(),
-        },
-    }
-}
-
 /// Rewords a constraint violation for a user who doesn't see the SQL.
 fn refusal(error: &tokio_postgres::Error) -> String {
     let found = error.as_db_error().and_then(|db| Some((db.code(), db.constraint()?)));
@@ -185,6 +164,10 @@ impl From<Error> for StoreError {
             Error::Refused(_) => return Self::Refused(text),
             Error::SequenceWasBehind => return Self::Busy,
             Error::Timeout(_) => return Self::Unreachable(text),
+            Error::Connect(failure) if matches!(failure.cause, Cause::Forbidden | Cause::Refused) => {
+                return Self::Failed(text);
+            }
+            Error::Connect(_) => return Self::Unreachable(text),
             Error::Database(database) => database,
         };
         match database.code() {

@@ -1,20 +1,16 @@
 //! Connects to the server, without getting stuck on a connection that is accepted but never answered.
 
-use std::pin::pin;
-
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use tokio::time::timeout;
-use tokio_postgres::tls::MakeTlsConnect;
-use tokio_postgres::{Client, Config, Socket};
-use tokio_postgres_rustls::MakeRustlsConnect;
+use tokio_postgres::Client;
 
+use super::connect_error::ConnectError;
 use super::error::{Error, Result};
-use super::pooler;
+use super::login::Transport;
+use super::{hosts, pooler};
 use crate::postgres::options::PostgresOptions;
-
-/// The socket of a [`Client`]. It must be polled for the client to make progress, and dropping it disconnects.
-pub(super) type Transport = tokio_postgres::Connection<Socket, <MakeRustlsConnect as MakeTlsConnect<Socket>>::Stream>;
+use crate::postgres::url::server::{ConnectTimeout, Server};
 
 /// A connection that has logged in.
 pub(super) struct Connected {
@@ -24,39 +20,40 @@ pub(super) struct Connected {
     pub(super) is_pooled: bool,
 }
 
-/// Connects and logs in. Gives up after the response timeout.
+/// Connects and logs in. Unless `connect_timeout` sets another limit, gives up after the response timeout.
 ///
 /// A silent handshake can't be told from a slow one, so it isn't abandoned. Further ones start beside it, at growing
 /// intervals, and the first to finish is used.
 pub(super) async fn connect(options: &PostgresOptions) -> Result<Connected> {
-    let server = options.url.server();
-    let config = server.config_with_password();
-    let connector = server.tls.connector().map_err(|error| Error::Refused(error.to_string()))?;
-    let first_to_finish = pin!(async {
-        let mut handshakes = FuturesUnordered::new();
-        let mut interval = options.silence_timeout;
-        loop {
-            handshakes.push(log_in(&config, connector.clone(), server.is_declared_pooled));
-            if let Ok(Some(connected)) = timeout(interval, handshakes.next()).await {
-                return connected;
-            }
-            interval += options.silence_timeout;
+    let mut handshakes = FuturesUnordered::new();
+    let mut interval = options.silence_timeout;
+    loop {
+        handshakes.push(shake_hands(options));
+        if let Ok(Some(connected)) = timeout(interval, handshakes.next()).await {
+            return connected;
         }
-    });
-    let connected = timeout(options.response_timeout, first_to_finish).await;
-    Ok(connected.map_err(|_| Error::Timeout(options.response_timeout))??)
+        interval += options.silence_timeout;
+    }
 }
 
-async fn log_in(
-    config: &Config,
-    connector: MakeRustlsConnect,
-    is_declared_pooled: bool,
-) -> Result<Connected, tokio_postgres::Error> {
-    let (client, mut transport) = config.connect(connector).await?;
-    let is_pooled = is_declared_pooled
-        || tokio::select! {
-            is_pooled = pooler::is_in_between(&client) => is_pooled?,
-            Err(error) = &mut transport => return Err(error),
-        };
+async fn shake_hands(options: &PostgresOptions) -> Result<Connected> {
+    let server = options.url.server();
+    let expired = |_| Error::Timeout(options.response_timeout);
+    let (client, mut transport) = match server.connect_timeout {
+        ConnectTimeout::After(_) => hosts::connect(server).await?,
+        _ => timeout(options.response_timeout, hosts::connect(server)).await.map_err(expired)??,
+    };
+    let detection = detect_pooler(server, &client, &mut transport);
+    let is_pooled = timeout(options.response_timeout, detection).await.map_err(expired)??;
     Ok(Connected { client, transport, is_pooled })
+}
+
+async fn detect_pooler(server: &Server, client: &Client, transport: &mut Transport) -> Result<bool, ConnectError> {
+    if server.is_declared_pooled {
+        return Ok(true);
+    }
+    tokio::select! {
+        is_pooled = pooler::is_in_between(client) => Ok(is_pooled?),
+        Err(error) = transport => Err(error.into()),
+    }
 }

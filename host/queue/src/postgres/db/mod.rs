@@ -1,11 +1,15 @@
 //! Connections, transactions, column decoding and errors.
 
 pub(crate) mod claim_position;
+pub(crate) mod connect_error;
 pub(crate) mod connection;
 pub(crate) mod copy_text;
+mod driver_error;
 pub(crate) mod error;
 mod handshake;
+pub(crate) mod hosts;
 pub(crate) mod link;
+mod login;
 mod pooler;
 pub(crate) mod privileges;
 pub(crate) mod sequences;

@@ -4,7 +4,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use tokio_postgres::config::SslMode;
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
@@ -22,11 +21,22 @@ use x509_cert::der::{Decode, Encode};
 /// How the server's certificate is verified, and which certificate the client presents.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Tls {
-    pub(crate) mode: SslMode,
+    pub(crate) mode: Mode,
     pub(crate) verify: Verify,
     /// A file with the certificate authorities to trust. If `None`, the system's authorities are trusted.
     pub(crate) roots: Option<PathBuf>,
     pub(crate) client: Option<ClientCertificate>,
+}
+
+/// Whether a TCP connection is encrypted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    Disable,
+    /// Only if the server refuses plaintext.
+    Allow,
+    /// Unless the server refuses TLS.
+    Prefer,
+    Require,
 }
 
 /// What is checked about the server's certificate.

@@ -1,35 +1,22 @@
 //! Turns a PostgreSQL URL into connection settings, with libpq's environment variables and files.
 
 mod error;
+pub(super) mod host;
 mod options;
 mod passfile;
+pub(super) mod server;
+mod settings;
+mod ssl;
 mod syntax;
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use tokio_postgres::Config;
-use tokio_postgres::config::SslMode;
-
 pub use self::error::PostgresUrlError;
-use self::options::{OPTIONS, Support};
+use self::server::Server;
+use self::settings::Settings;
 use self::syntax::Parts;
-use super::db::tls::{ClientCertificate, Tls, Verify};
-
-/// Where Linux distributions put the server's Unix socket. If this directory doesn't exist, `/tmp` is used.
-const SOCKET_DIRECTORY: &str = "/var/run/postgresql";
-
-/// The values of options that neither the URL nor the environment sets. The timeouts are short so that an
-/// unreachable server is noticed quickly. As in libpq, `tcp_user_timeout` is in milliseconds, and the others in seconds.
-const DEFAULTS: [(&str, &str); 5] = [
-    ("application_name", "jobq"),
-    ("connect_timeout", "5"),
-    ("keepalives_idle", "10"),
-    ("port", "5432"),
-    ("tcp_user_timeout", "10000"),
-];
 
 /// `postgres://user:password@host:port/database?option=value`, with the options of libpq. `pgbouncer=true` says that
 /// it leads to a connection pooler, which is otherwise detected. `Debug` and `Display` omit the password and the options.
@@ -37,35 +24,6 @@ const DEFAULTS: [(&str, &str); 5] = [
 pub struct PostgresUrl {
     shown: String,
     server: Arc<Server>,
-}
-
-/// The connection settings that result from a URL and the environment.
-#[derive(PartialEq, Eq)]
-pub(super) struct Server {
-    pub(super) config: Config,
-    pub(super) tls: Tls,
-    /// Whether the URL has `pgbouncer=true`.
-    pub(super) is_declared_pooled: bool,
-    settings: Settings,
-    password_file: Option<PathBuf>,
-}
-
-impl Server {
-    /// Returns the settings for a new connection. The password file is read each time, so that it can be rotated.
-    pub(super) fn config_with_password(&self) -> Config {
-        let mut config = self.config.clone();
-        if let Ok(Some(password)) = self.password_in_file() {
-            config.password(password);
-        }
-        config
-    }
-
-    fn password_in_file(&self) -> Result<Option<String>, PostgresUrlError> {
-        match &self.password_file {
-            Some(file) if self.config.get_password().is_none() => self.settings.password_in(file),
-            _ => Ok(None),
-        }
-    }
 }
 
 impl PostgresUrl {
@@ -86,23 +44,17 @@ impl PostgresUrl {
     /// See [`PostgresUrlError`].
     pub fn with_environment(url: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Self, PostgresUrlError> {
         let variable = |name: &str| variable(name).filter(|value| !value.is_empty());
-        let Parts { shown, options, may_have_stray_password } = Parts::of(url)?;
-        let mut settings = Settings::gather(options, may_have_stray_password, variable)?;
-        settings.add_defaults();
-        let home = variable("HOME").map(PathBuf::from);
-        let tls = settings.tls(home.as_deref())?;
-        let mut config = settings.config()?;
-        config.ssl_mode(tls.mode);
-        let password_file = settings.path("passfile").or_else(|| Some(home?.join(".pgpass")));
-        if config.get_password().is_none()
-            && let Some(file) = &password_file
-        {
-            passfile::warn_if_ignored(file);
-        }
-        let is_declared_pooled = settings.get("pgbouncer") == Some("true");
-        let server = Server { config, tls, is_declared_pooled, settings, password_file };
-        server.password_in_file()?;
-        Ok(Self { shown, server: Arc::new(server) })
+        let parts = Parts::of(url)?;
+        let settings = Settings::gather(&parts, variable)?;
+        // A service often runs without `HOME`. Like libpq, this then asks the user database.
+        let home = variable("HOME").map(PathBuf::from).or_else(std::env::home_dir);
+        let server = Server::new(&settings, home.as_deref())?;
+        Ok(Self { shown: parts.shown, server: Arc::new(server) })
+    }
+
+    /// Returns whether `text` begins as a PostgreSQL URL does, whether or not the rest is valid.
+    pub fn has_scheme(text: &str) -> bool {
+        syntax::split_scheme(text).is_some()
     }
 
     /// Returns the file from `sslrootcert` or `PGSSLROOTCERT`, or `None` if the system's certificate authorities are
@@ -123,138 +75,6 @@ impl PostgresUrl {
     }
 }
 
-/// The value of each connection option that is set, keyed by its name in [`OPTIONS`].
-#[derive(PartialEq, Eq)]
-struct Settings(BTreeMap<&'static str, String>);
-
-impl Settings {
-    fn gather(
-        mut in_url: BTreeMap<String, String>,
-        may_have_stray_password: bool,
-        variable: impl Fn(&str) -> Option<String>,
-    ) -> Result<Self, PostgresUrlError> {
-        let mut settings = BTreeMap::new();
-        for &(option, name, support) in OPTIONS {
-            let given = in_url.remove(option).filter(|value| !value.is_empty()).map(|value| (option, value));
-            let Some((source, value)) = given.or_else(|| Some((name?, variable(name?)?))) else { continue };
-            if matches!(support, Support::Only(values) if !values.contains(&value.as_str())) {
-                return Err(PostgresUrlError::Unsupported(source));
-            }
-            settings.insert(option, value);
-        }
-        if let Some(option) = in_url.into_keys().next() {
-            if may_have_stray_password {
-                return Err(PostgresUrlError::Syntax("the URL has an unknown or malformed option".to_owned()));
-            }
-            return Err(PostgresUrlError::UnknownOption(option));
-        }
-        Ok(Self(settings))
-    }
-
-    fn add_defaults(&mut self) {
-        let socket = || if Path::new(SOCKET_DIRECTORY).is_dir() { SOCKET_DIRECTORY } else { "/tmp" };
-        let host = self.get("host").or(self.get("hostaddr")).unwrap_or_else(socket).to_owned();
-        if self.get("target_session_attrs").map_or(host.contains(','), |attributes| attributes == "primary") {
-            self.0.insert("target_session_attrs", "read-write".to_owned());
-        }
-        self.0.insert("host", host);
-        if let Some(count) = self.0.remove("keepalives_count") {
-            self.0.insert("keepalives_retries", count);
-        }
-        for (option, value) in DEFAULTS {
-            self.0.entry(option).or_insert_with(|| value.to_owned());
-        }
-    }
-
-    fn get(&self, option: &str) -> Option<&str> {
-        self.0.get(option).map(String::as_str)
-    }
-
-    fn path(&self, option: &str) -> Option<PathBuf> {
-        self.get(option).map(PathBuf::from)
-    }
-
-    fn list(&self, option: &str) -> impl Iterator<Item = &str> + Clone {
-        self.get(option).unwrap_or_default().split(',')
-    }
-
-    /// Builds the `tokio_postgres` configuration. The options that the driver implements itself are formatted as
-    /// `name='value'` pairs, which the driver then parses.
-    fn config(&self) -> Result<Config, PostgresUrlError> {
-        let options = OPTIONS.iter().filter(|(.., support)| *support == Support::Driver);
-        let quoted = |value: &str| value.replace('\\', "\\\\").replace('\'', "\\'");
-        let text: String =
-            options.filter_map(|(name, ..)| Some(format!("{name}='{}' ", quoted(self.get(name)?)))).collect();
-        // The driver's error is safe to show: it names the option, but never its value, which could be a password.
-        text.parse().map_err(|error: tokio_postgres::Error| {
-            PostgresUrlError::Syntax(
-                std::error::Error::source(&error).map_or_else(|| error.to_string(), ToString::to_string),
-            )
-        })
-    }
-
-    fn tls(&self, home: Option<&Path>) -> Result<Tls, PostgresUrlError> {
-        let by_default = |name: &str| Some(home?.join(".postgresql").join(name)).filter(|file| file.exists());
-        let is_required = self.get("requiressl").is_some_and(|value| value != "0") || self.get("ssl") == Some("true");
-        let mut mode = self.get("sslmode");
-        if mode.is_none() && is_required {
-            mode = Some("require");
-        }
-
-        let mut roots = self.path("sslrootcert");
-        if roots.is_none() && matches!(mode, Some("require" | "verify-ca" | "verify-full")) {
-            roots = by_default("root.crt");
-        }
-        let has_roots = roots.is_some();
-        let roots = roots.filter(|file| file != Path::new("system"));
-        // Anyone can get a certificate from a public authority. If the system's authorities are trusted, the signature
-        // alone therefore proves nothing, and the host name is checked too.
-        let authority = if roots.is_some() { Verify::Authority } else { Verify::HostName };
-        let if_roots = if has_roots { authority } else { Verify::Nothing };
-        let (mode, verify) = match mode {
-            Some("disable") => (SslMode::Disable, Verify::Nothing),
-            None if has_roots => (SslMode::Require, Verify::HostName),
-            None | Some("allow" | "prefer") => (SslMode::Prefer, if_roots),
-            Some("require") => (SslMode::Require, if_roots),
-            Some("verify-ca") => (SslMode::Require, authority),
-            Some("verify-full") => (SslMode::Require, Verify::HostName),
-            Some(_) => return Err(PostgresUrlError::SslMode),
-        };
-        // The server offers no TLS on a Unix socket.
-        let is_local = self.get("hostaddr").is_none() && self.list("host").all(|host| host.starts_with('/'));
-        if is_local || mode == SslMode::Disable {
-            return Ok(Tls { mode: SslMode::Disable, verify: Verify::Nothing, roots: None, client: None });
-        }
-        let certificate = self.path("sslcert").or_else(|| by_default("postgresql.crt"));
-        let mut client = None;
-        if let Some(certificate) = certificate
-            && self.get("sslcertmode") != Some("disable")
-        {
-            let key = self.path("sslkey").or_else(|| by_default("postgresql.key"));
-            client = Some(ClientCertificate { key: key.unwrap_or_else(|| certificate.clone()), certificate });
-        }
-        Ok(Tls { mode, verify, roots, client })
-    }
-
-    fn password_in(&self, file: &Path) -> Result<Option<String>, PostgresUrlError> {
-        let user = self.get("user").map(str::to_owned).or_else(|| whoami::username().ok()).unwrap_or_default();
-        let database = self.get("dbname").unwrap_or(&user);
-        let mut passwords = self.list("host").zip(self.list("port").cycle()).map(|(host, port)| {
-            let port = if port.is_empty() { "5432" } else { port };
-            let mut logins = vec![[host, port, database, &user]];
-            if [SOCKET_DIRECTORY, "/tmp"].contains(&host) {
-                logins.push(["localhost", port, database, &user]);
-            }
-            passfile::find(file, &logins)
-        });
-        let first = passwords.next().flatten();
-        if passwords.any(|other| other != first) {
-            return Err(PostgresUrlError::PasswordPerHost);
-        }
-        Ok(first)
-    }
-}
-
 impl fmt::Display for PostgresUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.shown)
@@ -269,13 +89,17 @@ impl fmt::Debug for PostgresUrl {
 
 #[cfg(test)]
 mod tests {
-    use tokio_postgres::config::{ChannelBinding, Host};
+    use tokio_postgres::config::ChannelBinding;
 
+    use super::options::{OPTIONS, Support};
     use super::*;
+    use crate::postgres::db::tls::{Mode, Verify};
 
     /// `variable` is `NAME=value`, or empty.
     fn parse(url: &str, variable: &str) -> Result<PostgresUrl, PostgresUrlError> {
-        PostgresUrl::with_environment(url, |name| Some(variable.strip_prefix(name)?.strip_prefix('=')?.into()))
+        let variables = [variable, "HOME=/nonexistent"];
+        let value = |name: &str| variables.iter().find_map(|variable| variable.strip_prefix(name)?.strip_prefix('='));
+        PostgresUrl::with_environment(url, |name| value(name).map(str::to_owned))
     }
 
     #[test]
@@ -284,13 +108,18 @@ mod tests {
             ("postgres://ana:s%40cret@db:5432/app?sslmode=require", "s@cret", "postgres://ana@db:5432/app"),
             ("postgresql://db/app?user=ana&password=secret", "secret", "postgresql://db/app"),
             ("postgres://ana:a?b/c#d@db/app?sslmode=verify-full", "a?b/c#d", "postgres://ana@db/app"),
+            ("postgres://ana:1a/b@db/app", "1a/b", "postgres://ana@db/app"),
+            ("postgres://db:1/app?password=a@b", "a@b", "postgres://db:1/app"),
+            ("postgresql+psycopg://ana:50%off@db/app", "50%off", "postgresql+psycopg://ana@db/app"),
             ("postgres://ana@db/app", "variable", "postgres://ana@db/app"),
         ] {
             let url = parse(url, "PGPASSWORD=variable").unwrap();
             assert_eq!(url.server.config.get_password(), Some(password.as_bytes()));
             assert_eq!([url.to_string(), format!("{url:?}")], [shown; 2]);
         }
-        assert!(parse("postgres://ana%3asecret@db/app", "").is_err());
+        for ambiguous in ["postgres://ana%3asecret@db/app", "postgres://ana:1/secret@db/app"] {
+            assert!(matches!(parse(ambiguous, ""), Err(PostgresUrlError::Syntax(_))), "{ambiguous}");
+        }
     }
 
     #[test]
@@ -308,7 +137,7 @@ mod tests {
             for form in forms {
                 let url = format!("postgres://{}", form.replace("PW", &format!("secret{first}secret{second}secret")));
                 let visible = match parse(&url, "") {
-                    Ok(url) => format!("{url} {:?}", url.server.config),
+                    Ok(url) => format!("{url} {:?} {:?}", url.server.config, url.server.hosts),
                     Err(error) => error.to_string(),
                 };
                 assert!(!visible.contains("secret"), "{url}: {visible}");
@@ -319,25 +148,28 @@ mod tests {
     #[test]
     fn tls_follows_the_url_and_then_the_environment() {
         for (options, variable, mode, verify) in [
-            ("", "", SslMode::Prefer, Verify::Nothing),
-            ("?sslmode=require", "", SslMode::Require, Verify::Nothing),
-            ("?ssl%6dode=require", "", SslMode::Require, Verify::Nothing),
-            ("?ssl=true", "", SslMode::Require, Verify::Nothing),
-            ("?sslmode=require&sslrootcert=%2Fca.pem", "", SslMode::Require, Verify::Authority),
-            ("?sslmode=verify-ca&sslrootcert=%2Fca.pem", "", SslMode::Require, Verify::Authority),
-            ("?sslmode=verify-ca", "", SslMode::Require, Verify::HostName),
-            ("?sslmode=require&sslrootcert=system", "", SslMode::Require, Verify::HostName),
-            ("?connect_timeout=3&sslmode=verify-full", "PGSSLMODE=disable", SslMode::Require, Verify::HostName),
-            ("?sslmode=disable", "PGSSLMODE=require", SslMode::Disable, Verify::Nothing),
-            ("?host=/run", "PGSSLMODE=require", SslMode::Disable, Verify::Nothing),
-            ("?host=/run", "PGHOSTADDR=10.0.0.1", SslMode::Prefer, Verify::Nothing),
-            ("", "PGSSLMODE=verify-full", SslMode::Require, Verify::HostName),
-            ("", "PGREQUIRESSL=1", SslMode::Require, Verify::Nothing),
-            ("", "PGSSLROOTCERT=/ca.pem", SslMode::Require, Verify::HostName),
-            ("", "PGGSSENCMODE=disable", SslMode::Prefer, Verify::Nothing),
+            ("", "", Mode::Prefer, Verify::Nothing),
+            ("?sslmode=require", "", Mode::Require, Verify::Nothing),
+            ("?ssl%6dode=require", "", Mode::Require, Verify::Nothing),
+            ("?ssl=true", "", Mode::Require, Verify::Nothing),
+            ("?ssl=true", "PGSSLMODE=disable", Mode::Require, Verify::Nothing),
+            ("?sslmode=verify-full&ssl=true", "", Mode::Require, Verify::HostName),
+            ("?ssl=verify-full", "", Mode::Require, Verify::HostName),
+            ("?sslmode=require&sslrootcert=%2Fca.pem", "", Mode::Require, Verify::Authority),
+            ("?sslmode=verify-ca&sslrootcert=%2Fca.pem", "", Mode::Require, Verify::Authority),
+            ("?sslmode=verify-ca", "", Mode::Require, Verify::HostName),
+            ("?sslmode=require&sslrootcert=system", "", Mode::Require, Verify::HostName),
+            ("?connect_timeout=3&sslmode=verify-full", "PGSSLMODE=disable", Mode::Require, Verify::HostName),
+            ("?sslmode=disable", "PGSSLMODE=require", Mode::Disable, Verify::Nothing),
+            ("?host=/run", "PGSSLMODE=require", Mode::Disable, Verify::Nothing),
+            ("?host=/run", "PGHOSTADDR=10.0.0.1", Mode::Prefer, Verify::Nothing),
+            ("", "PGSSLMODE=verify-full", Mode::Require, Verify::HostName),
+            ("", "PGREQUIRESSL=1", Mode::Require, Verify::Nothing),
+            ("", "PGSSLROOTCERT=/ca.pem", Mode::Require, Verify::HostName),
+            ("", "PGGSSENCMODE=disable", Mode::Prefer, Verify::Nothing),
         ] {
             let server = parse(&format!("postgres://db/app{options}"), variable).unwrap().server;
-            assert_eq!((server.config.get_ssl_mode(), server.tls.verify), (mode, verify), "{options} {variable}");
+            assert_eq!((server.tls.mode, server.tls.verify), (mode, verify), "{options} {variable}");
         }
         let server = parse("postgres://db?sslrootcert=system", "PGCHANNELBINDING=require").unwrap().server;
         assert_eq!((server.config.get_channel_binding(), &server.tls.roots), (ChannelBinding::Require, &None));
@@ -345,17 +177,19 @@ mod tests {
 
     #[test]
     fn the_environment_supplies_what_the_url_omits() {
-        let tcp = |host: &str| Host::Tcp(host.to_owned());
-        for (url, variable, hosts, ports) in [
-            ("postgres:///app", "PGHOST=db", vec![tcp("db")], vec![5432]),
-            ("postgres://db/app", "PGHOST=other", vec![tcp("db")], vec![5432]),
-            ("postgres://db/app", "PGPORT=7", vec![tcp("db")], vec![7]),
-            ("postgres://db:1/app?port=2", "PGPORT=7", vec![tcp("db")], vec![2]),
-            ("postgres://[::1]:1,db", "", vec![tcp("::1"), tcp("db")], vec![1, 5432]),
-            ("postgres://%2Frun%2Fit's", "", vec![Host::Unix("/run/it's".into())], vec![5432]),
+        for (url, variable, expected) in [
+            ("postgres:///app", "PGHOST=db", &[("db", 5432)][..]),
+            ("postgres://db/app", "PGHOST=other", &[("db", 5432)]),
+            ("postgres://db/app", "PGPORT=7", &[("db", 7)]),
+            ("postgres://db:1/app?port=2", "PGPORT=7", &[("db", 2)]),
+            ("postgres://[::1]:1,db", "", &[("::1", 1), ("db", 5432)]),
+            ("postgres://a,b", "PGPORT=7", &[("a", 5432), ("b", 5432)]),
+            ("postgres://?host=a,b", "PGPORT=7", &[("a", 7), ("b", 7)]),
+            ("postgres://%2Frun%2Fit's", "", &[("/run/it's", 5432)]),
         ] {
             let server = parse(url, variable).unwrap().server;
-            assert_eq!((server.config.get_hosts(), server.config.get_ports()), (&hosts[..], &ports[..]), "{url}");
+            let hosts: Vec<_> = server.hosts.iter().map(|host| (host.name.as_str(), host.port)).collect();
+            assert_eq!(hosts, expected, "{url}");
         }
         assert_eq!(parse("postgres://db", "PGUSER=ana").unwrap().server.config.get_user(), Some("ana"));
     }
@@ -364,13 +198,13 @@ mod tests {
     fn a_password_from_the_file_reaches_only_hosts_that_it_is_for() {
         // A temporary file has mode 0600.
         let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(&file, "a:*:*:*:one\nb:*:*:*:one\nc:*:*:*:two\n").unwrap();
+        std::fs::write(&file, "a:*:*:*:one\nb:*:*:*:two\nlocalhost:*:*:*:local\n*:7:*:*:any\n").unwrap();
         let variable = format!("PGPASSFILE={}", file.path().display());
-        let server = |hosts: &str| parse(&format!("postgres://{hosts}/app"), &variable).map(|url| url.server);
-        assert_eq!(server("a,b").unwrap().config_with_password().get_password(), Some(&b"one"[..]));
-        for hosts in ["a,c", "a,unlisted", "unlisted,a"] {
-            assert_eq!(server(hosts).err(), Some(PostgresUrlError::PasswordPerHost), "{hosts}");
-        }
+        // The empty host is the default socket.
+        let server = parse("postgres://ana@a,b,unlisted,:7,%2Felsewhere/app", &variable).unwrap().server;
+        let password = |host| server.config_for(host).get_password().map(|bytes| bytes.escape_ascii().to_string());
+        let passwords: Vec<_> = server.hosts.iter().map(|host| password(host).unwrap_or_default()).collect();
+        assert_eq!(passwords, ["one", "two", "", "local", ""]);
     }
 
     #[test]
@@ -388,7 +222,6 @@ mod tests {
         for (query, option) in [
             ("sslmode=require&supa=base-pooler.x", "supa"),
             ("pgbouncer=true&connection_limit=1", "connection_limit"),
-            ("schema=public", "schema"),
             ("sslmod=verify-full", "sslmod"),
         ] {
             let error = parse(&format!("postgres://ana:pw@db/app?{query}"), "").unwrap_err();
@@ -405,8 +238,21 @@ mod tests {
                 assert_eq!(refused("postgres://db", &format!("{name}=require")), PostgresUrlError::Unsupported(name));
             }
         }
-        let error = parse("postgres://db?target_session_attrs=standby", "").unwrap_err();
-        assert!(error.to_string().contains("`target_session_attrs`"), "{error}");
-        assert_eq!(parse("postgres://db", "PGSSLMODE=verify_full"), Err(PostgresUrlError::SslMode));
+    }
+
+    #[test]
+    fn a_wrong_value_is_refused_under_the_name_that_has_set_it() {
+        for (query, variable, expected) in [
+            ("", "PGSSLMODE=verify_full", "PGSSLMODE must be one of disable, allow,"),
+            ("sslmode=", "PGSSLMODE=verify-full", "sslmode must be one of"),
+            ("", "PGPORT=http", "PGPORT must be a number"),
+            ("pgbouncer=1", "", "pgbouncer must be one of true, false"),
+            ("sslmode=prefer&sslrootcert=system", "", "sslmode must be verify-full"),
+            ("sslnegotiation=direct", "", "sslmode must be require"),
+            ("schema=public", "", "`schema` is an option of Prisma"),
+        ] {
+            let error = parse(&format!("postgres://db?{query}"), variable).unwrap_err().to_string();
+            assert!(error.starts_with(expected), "{error}");
+        }
     }
 }

@@ -7,11 +7,12 @@ use std::path::Path;
 /// A host, port, database and user.
 pub(super) type Login<'a> = [&'a str; 4];
 
-/// Returns the password for the first of `logins` that has one. Like libpq, ignores a file that others can access.
+/// Returns the password in the first line that matches any of `logins`. Like libpq, ignores a file that others can
+/// access.
 pub(super) fn find(file: &Path, logins: &[Login<'_>]) -> Option<String> {
     fs::metadata(file).ok().filter(|metadata| metadata.is_file() && is_private(metadata))?;
     let text = String::from_utf8_lossy(&fs::read(file).ok()?).into_owned();
-    logins.iter().find_map(|login| text.lines().find_map(|line| password(line, login)))
+    text.lines().find_map(|line| logins.iter().find_map(|login| password(line, login)))
 }
 
 /// Logs a warning if [`find`] ignores the file because others can access it.

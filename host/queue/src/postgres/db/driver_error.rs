@@ -1,0 +1,28 @@
+//! Reads the causes that `tokio_postgres` wraps in its errors.
+
+use std::error::Error as _;
+use std::io;
+
+use tokio_postgres::Error;
+use tokio_rustls::rustls;
+
+/// Returns whether the connection has failed or was closed, without a word from the server.
+pub(super) fn is_lost(error: &Error) -> bool {
+    error.is_closed() || error.source().is_some_and(|source| source.is::<io::Error>())
+}
+
+/// Returns the reason, if one of the two sides has rejected the other's TLS.
+pub(super) fn tls_failure(error: &Error) -> Option<&rustls::Error> {
+    error.source()?.downcast_ref::<io::Error>()?.get_ref()?.downcast_ref()
+}
+
+/// Returns the server's message without the prefix that `tokio_postgres` adds. For other errors, includes the cause.
+pub(super) fn text(error: &Error) -> String {
+    match error.as_db_error() {
+        Some(error) => error.message().to_owned(),
+        None => match error.source() {
+            Some(source) => format!("{error}: {source}"),
+            None => error.to_string(),
+        },
+    }
+}
