@@ -1,6 +1,7 @@
 //! jobq connects wherever `psql` does. Each case is tried with both, against a real server.
 
 mod effects;
+mod messages;
 #[cfg(target_os = "linux")]
 mod sockets;
 

@@ -74,8 +74,8 @@ start() {
 # Few sessions for many clients, and another one for each transaction.
 pool() {
   mkdir pool
-  echo '"jobq" ""' >pool/users
-  printf '%s\n' '[databases]' "* = host=$1" '[pgbouncer]' 'listen_addr =' "unix_socket_dir = $1/pool" 'auth_type = trust' \
+  echo '"jobq" "secret"' >pool/users
+  printf '%s\n' '[databases]' "* = host=$1" '[pgbouncer]' 'listen_addr =' "unix_socket_dir = $1/pool" "auth_type = $2" \
     "auth_file = $1/pool/users" 'pool_mode = transaction' 'default_pool_size = 3' 'server_round_robin = 1' >pool/ini
   [ -z "$as" ] || chown -R postgres pool
   $as pgbouncer pool/ini >>log 2>&1 &
@@ -103,7 +103,7 @@ while read -r command argument; do
     crash) kill -QUIT $server; wait $server ;;
     freeze) kill -STOP $server $(pgrep -P $server) ;;
     thaw) kill -CONT $server $(pgrep -P $server) ;;
-    pool) pool "$1" ;;
+    pool) pool "$1" "$argument" ;;
   esac
   echo ready
 done
@@ -139,10 +139,15 @@ impl Server {
 
     /// Starts PgBouncer in transaction mode in front of the server, and returns its URL. Skips the test if it isn't installed.
     pub fn pool(&self) -> String {
+        self.pool_with("trust")
+    }
+
+    /// Like [`pool`](Self::pool), with this `auth_type`. The password is `secret`, and isn't in the URL.
+    pub fn pool_with(&self, auth_type: &str) -> String {
         if Command::new("pgbouncer").arg("--version").env("PATH", search_path()).output().is_err() {
             skip("PgBouncer is not installed");
         }
-        self.command("pool");
+        self.command(&format!("pool {auth_type}"));
         let directory = encode(&self.directory.join("pool").to_string_lossy());
         format!("postgres://jobq@{directory}:6432/postgres")
     }
@@ -172,7 +177,7 @@ impl Server {
         &self.url
     }
 
-    /// Carries out `start`, `crash` (as if its processes were killed), `freeze`, `thaw`, `standby` (restarts it as one) or `pool`, and waits for it.
+    /// Carries out `start`, `crash` (as if its processes were killed), `freeze`, `thaw`, `standby` (restarts it as one) or `pool AUTH_TYPE`, and waits for it.
     pub fn command(&self, command: &str) {
         let mut process = self.process.as_ref().unwrap().lock().unwrap();
         writeln!(process.shell.stdin.as_mut().unwrap(), "{command}").unwrap();

@@ -1,6 +1,6 @@
 //! A connection to the server: its settings, the queue's names, prepared statements.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::future::poll_fn;
 use std::pin::pin;
@@ -52,7 +52,8 @@ const SETTINGS: [&str; 11] = [
     "idle_in_transaction_session_timeout = '3s'",
 ];
 
-const LISTEN: &str = r#"LISTEN "{schema}.{jobs}""#;
+/// A listening session looks idle to the server, but closing it would tell other daemons that this process has died.
+const LISTEN: &str = r#"SET idle_session_timeout = 0; LISTEN "{schema}.{jobs}""#;
 
 /// What a connection needs in order to receive other daemons' notifications, and to show that this process is alive.
 pub(crate) struct Listener {
@@ -104,6 +105,8 @@ pub(crate) struct Connection {
     response_timeout: Duration,
     /// Notifying this closes the socket, even if a response is outstanding.
     close: Rc<Notify>,
+    /// Whether the last try to begin a transaction has failed.
+    has_failed_to_begin: Cell<bool>,
     watchdog: Rc<Watchdog>,
 }
 
@@ -136,6 +139,7 @@ impl Connection {
             clock: options.clock.clone(),
             response_timeout: options.response_timeout,
             close,
+            has_failed_to_begin: Cell::new(false),
             watchdog,
         };
         if is_pooled {
@@ -166,6 +170,10 @@ impl Connection {
         self.client.is_closed()
     }
 
+    pub(crate) fn has_failed_to_begin(&self) -> bool {
+        self.has_failed_to_begin.get()
+    }
+
     /// Waits for the server's response. After a timeout, closes the connection, because its state is then unknown.
     async fn response<T>(&self, request: impl Future<Output = Result<T, tokio_postgres::Error>>) -> Result<T> {
         let _waiting = self.watchdog.begin_request();
@@ -183,7 +191,10 @@ impl Connection {
     /// transaction.
     pub(crate) async fn begin(&self, begin: &str) -> Result<Option<String>> {
         let (first, others) = begin.split_once(';').unwrap_or((begin, ""));
-        self.first_value(&format!("{first}{}; {others}", self.prelude.as_deref().unwrap_or_default())).await
+        let begun =
+            self.first_value(&format!("{first}{}; {others}", self.prelude.as_deref().unwrap_or_default())).await;
+        self.has_failed_to_begin.set(begun.is_err());
+        begun
     }
 
     /// Ends the transaction, if there is one, so that the next one can begin. If that fails, closes the connection.

@@ -84,7 +84,11 @@ impl Link {
             if !connection.is_closed() {
                 return Ok(connection.clone());
             }
-            self.outage.begin(self.opened, "closed by the server");
+            // Servers, poolers and proxies routinely close idle connections, which is an outage only if reconnecting
+            // fails. Losing a listener matters in itself, because it shows that this process is alive.
+            if self.listener.is_some() && !connection.is_pooled() {
+                self.outage.begin(self.opened, "closed by the server");
+            }
         }
         let mut pause = Duration::from_millis(50);
         loop {
@@ -113,11 +117,13 @@ impl Link {
 
     /// Discards a connection that failed with `error`, so that the next call opens a new one.
     pub(crate) fn drop_connection(&mut self, error: &Error) {
+        // An idle connection can be closed just as it is used again, which is as routine as in `connection`.
+        let was_idle = self.connection.take().is_some_and(|connection| connection.has_failed_to_begin());
+        let is_routine = was_idle && !matches!(error, Error::Timeout(_));
         // A read-only server isn't an outage. Callers that need to write report the error themselves.
-        if !error.is_read_only() {
+        if !is_routine && !error.is_read_only() {
             self.outage.begin(self.opened, error);
         }
-        self.connection = None;
     }
 
     /// Returns whether to keep trying to reach the server. The first call after the connection is lost starts a timer,
