@@ -49,7 +49,7 @@ fn after_keyword(text: &str) -> Option<usize> {
 /// Returns the offset just after the `://` of a PostgreSQL URL. The whole rest of the URL is treated as a possible
 /// password, because the `user:password@` part can't be recognised if the URL is truncated or percent-encoded.
 fn after_database_scheme(text: &str) -> Option<usize> {
-    let scheme = text.find("postgres")?;
+    let scheme = ["postgres", "postgis", "pgsql", "psql"].into_iter().filter_map(|name| text.find(name)).min()?;
     let end_of = |separator: &str| Some(scheme + text[scheme..].find(separator)? + separator.len());
     ["://", "%3a%2f%2f"].into_iter().filter_map(end_of).min()
 }

@@ -10,7 +10,7 @@ use jobq::config::{Environment, check, keys};
 use crate::project::{CommandOutput, TestProject};
 
 /// Connection strings that contain a password. They use port 1, where nothing listens, so that connecting fails.
-const SPELLINGS: [&str; 17] = [
+const SPELLINGS: [&str; 20] = [
     "postgres://u:hunter2?hunter2@127.0.0.1:1/db",
     "postgres://u:hunter2@hunter2@127.0.0.1:1/db",
     "postgres://127.0.0.1:1/db?password=hunter2@hunter2",
@@ -19,6 +19,9 @@ const SPELLINGS: [&str; 17] = [
     "postgres://127.0.0.1:1/db%3Fpassword%3Dhunter2",
     "postgres%3A%2F%2Fu%3Ahunter2%40127.0.0.1%3A1%2Fdb",
     "postgresql+psycopg://u:hunter2@127.0.0.1:1/db",
+    "postgis://u:hunter2",
+    "sqlite://u:hunter2@/app.db",
+    "file:app.db?password=hunter2",
     " POSTGRES://u:hunter2@127.0.0.1:1/db",
     "postgres:u:hunter2@127.0.0.1:1",
     "jdbc:postgresql://127.0.0.1:1/db?password=hunter2",
@@ -53,7 +56,7 @@ fn commands_neither_print_a_connection_string_nor_create_a_file_for_it() {
             fails_without_the_password(project.command(args).arg(text));
         }
     }
-    for text in ["host=127.0.0.1 port=1 dbname=app", "sqlite:jobq.db"] {
+    for text in ["host=127.0.0.1 port=1 dbname=app", "sqlite:///data/jobq.db"] {
         fails_without_the_password(enqueue().env("JOBQ_QUEUE__DATABASE", text));
     }
     fails_without_the_password(enqueue().env("JOBQ_QUEUE__DATABASE__PASSWORD", "hunter2"));

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use jobq_queue::postgres::PostgresUrl;
 use serde_json::json;
 
+use super::sqlite_url::{self, SqliteUrlError};
 use crate::credentials::is_connection_string;
 use crate::kind;
 use crate::kind::Kind;
@@ -47,31 +48,28 @@ pub(crate) fn database<'k>(base: &'k Path, variables: &'k Variables) -> Kind<'k,
     let path = kind::path(EXPECTED, base);
     Kind::with_findings(json!({ "type": "string", "minLength": 1 }), move |setting, findings| {
         let text = findings.take(setting.text(EXPECTED))?;
-        let (what, help) = match text {
-            _ if text.starts_with("postgres://") || text.starts_with("postgresql://") => {
-                let unusable = OnceCell::new();
-                let variable = |name: &str| {
-                    let value = variables.get(name).map_err(|error| unusable.set(error)).ok()??;
-                    Some(value.to_string_lossy().into_owned())
-                };
-                let url = PostgresUrl::with_environment(text, variable).map(Database::Postgres);
-                if let Some(error) = unusable.get() {
-                    findings.problems.push(setting.problem(&format!("cannot be used: {error}"), "this URL"));
-                    return None;
-                }
-                return findings
-                    .take(url.map_err(|error| setting.problem(&format!("cannot be used: {error}"), "this URL")));
+        if PostgresUrl::has_scheme(text) {
+            let unusable = OnceCell::new();
+            let variable = |name: &str| {
+                let value = variables.get(name).map_err(|error| unusable.set(error)).ok()??;
+                Some(value.to_string_lossy().into_owned())
+            };
+            let url = PostgresUrl::with_environment(text, variable).map(Database::Postgres);
+            if let Some(error) = unusable.get() {
+                findings.problems.push(setting.problem(&format!("cannot be used: {error}"), "this URL"));
+                return None;
             }
-            ":memory:" => {
-                ("is not a file", "an in-memory queue could not be shared, and would be lost when the process exits")
+            return findings
+                .take(url.map_err(|error| setting.problem(&format!("cannot be used: {error}"), "this URL")));
+        }
+        let (what, help) = match sqlite_url::file(text, base) {
+            Ok(file) => return Some(Database::File(file)),
+            Err(SqliteUrlError::Scheme) if !is_connection_string(text) => {
+                return path.read(setting, findings).map(Database::File);
             }
-            _ if is_connection_string(text) => (
-                "is neither a path nor a PostgreSQL URL",
-                "write postgres://user@host/database, or a path; start it with ./ if it contains : or =",
-            ),
-            _ => return path.read(setting, findings).map(Database::File),
+            Err(error) => (error.to_string(), error.help()),
         };
-        findings.problems.push(setting.problem(what, format!("expected {EXPECTED}")).with_help(help));
+        findings.problems.push(setting.problem(&what, format!("expected {EXPECTED}")).with_help(help));
         None
     })
 }

@@ -15,4 +15,5 @@ pub(crate) mod schedules;
 pub(crate) mod secrets;
 pub(crate) mod server;
 pub(crate) mod shared_grants;
+mod sqlite_url;
 pub(crate) mod tables;

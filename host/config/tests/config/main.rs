@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test reports a failure by its panic")]
 
+mod database_urls;
 mod document;
 mod goldens;
 mod layers;
