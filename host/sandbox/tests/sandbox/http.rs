@@ -262,7 +262,7 @@ async fn a_response_over_its_limit_is_an_error() {
         format!("HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n{:x}\r\n{long}\r\n0\r\n\r\n", long.len());
     let unannounced = Server::responding(chunked).await;
     let until_the_end = Server::responding(format!("HTTP/1.0 200 OK\r\n\r\n{long}")).await;
-    for (server, is_announced) in [(&announced, true), (&unannounced, false), (&until_the_end, false)] {
+    for server in [&announced, &unannounced, &until_the_end] {
         let mut run = requesting(json!({"url": server.http()}), &[&server.http()]);
         run.limits.max_response = 100_000;
         let response = completed(&run).await;
@@ -271,7 +271,7 @@ async fn a_response_over_its_limit_is_an_error() {
 
         run.limits.max_response = 99_999;
         let response = completed(&run).await;
-        let error = if is_announced { &response["error"] } else { &response["response"]["error"] };
+        let error = &response["response"]["error"];
         assert!(error.as_str().is_some_and(|error| error.contains("HttpResponseBodySize(Some(99999))")), "{response}");
         let lines = run.handle.take_lines();
         assert!(lines.len() == 1 && lines[0].message.contains("`max_response`"), "{lines:?}");

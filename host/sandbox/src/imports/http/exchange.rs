@@ -63,7 +63,7 @@ pub(super) async fn exchange(
     let (response, checkout) = await_response(request, &origin, &timeouts, &policy, &network).await?;
     fields::check(response.headers()).map_err(|_| SendError::response_fields_too_large(&origin))?;
     let (head, incoming) = response.into_parts();
-    let body = ResponseBody::new(incoming, head.status, origin, policy, timeouts.between_bytes, (checkout, slot))?;
+    let body = ResponseBody::new(incoming, head.status, origin, policy, timeouts.between_bytes, (checkout, slot));
     Ok(Response::from_parts(head, body))
 }
 

@@ -51,7 +51,7 @@ impl ResponseBody {
         policy: Arc<HttpPolicy>,
         max_silence: Duration,
         connection: (Checkout, OpenConnection),
-    ) -> Result<Self, SendError> {
+    ) -> Self {
         let gate = connection.0.gate();
         let left = policy.max_response as u64;
         let mut body = Self {
@@ -66,13 +66,10 @@ impl ResponseBody {
             connection: Some(connection),
             upload: None,
         };
-        if body.incoming.size_hint().lower() > left {
-            return Err(body.too_large());
-        }
         if body.incoming.is_end_stream() {
             body.end();
         }
-        Ok(body)
+        body
     }
 
     /// Reads the whole body. If the status is 2xx, also waits until the whole request has been sent.
@@ -120,6 +117,10 @@ impl Body for ResponseBody {
     type Error = SendError;
 
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, SendError>>> {
+        // An announced length is refused here rather than with the head, so that the guest still learns the status.
+        if self.incoming.size_hint().lower() > self.left {
+            return Poll::Ready(Some(Err(self.too_large())));
+        }
         let Poll::Ready(frame) = Pin::new(&mut self.incoming).poll_frame(cx) else {
             self.gate.drained();
             let max_silence = self.max_silence;
