@@ -51,7 +51,7 @@ pub use self::options::{HookEvent, HookOptions, ServedTypes, WorkerOptions, auto
 pub use self::pool::final_flush::final_flush;
 pub use self::pool::health::Health;
 pub use self::pool::{Pool, Setup, Waker};
-pub use self::schedule::{CronExpression, ExpressionError, Missed, Overlap, Plan, PlanError, Recurrence};
+pub use self::schedule::{CronExpression, ExpressionError, Missed, Overlap, Plan, PlanError, Recurrence, time_zones};
 pub use self::state::is_on_this_host;
 pub use self::state::reloads::Reloads;
 pub use self::telemetry::events::{EndedAttempt, FailedAttempt, Failures};

@@ -178,3 +178,37 @@ fn a_missed_slot_survives_another_daemon_starting_first() {
     let _owner = project.daemon();
     eventually("the missed job", || (project.count("SELECT count(*) FROM jobs") == 1).then_some(()));
 }
+
+/// The host's data says that Tokyo is on UTC, and has a zone of its own.
+#[test]
+fn the_hosts_time_zones_are_ignored() {
+    let project = TestProject::new("");
+    project.plugin("echo", "echo");
+    project.enqueue("echo", "1", &[]);
+    let mut utc = b"TZif".to_vec();
+    utc.extend([0; 32].iter().chain(&[0, 0, 0, 1, 0, 0, 0, 4]).chain(&[0; 6]).chain(b"UTC\0"));
+    std::fs::create_dir_all(project.path("zones/Asia")).unwrap();
+    for name in ["zones/Asia/Tokyo", "zones/Asia/Atlantis"] {
+        std::fs::write(project.path(name), &utc).unwrap();
+    }
+    let jobq = |args: &[&str]| {
+        let output =
+            project.command(args).env("TZDIR", project.path("zones")).env("TZ", "Asia/Tokyo").output().unwrap();
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    };
+    let set = |zone| jobq(&["schedule", "set", "daily", "echo", "--cron", "0 9 * * *", "--zone", zone, "-o", "json"]);
+
+    let schedule = set("Asia/Tokyo");
+    assert!(schedule.contains("T00:00:00") && !schedule.contains("T09:00:00"), "{schedule}");
+    let listed = jobq(&["schedule", "list"]);
+    assert!(listed.contains("09:00"), "{listed}");
+    let refused = set("Asia/Atlantis");
+    assert!(refused.contains("is not a time zone"), "{refused}");
+    for time in ["2100-01-01T09:00[Asia/Tokyo]", "2100-01-01 09:00"] {
+        let id = jobq(&["enqueue", "echo", "1", "--at", time]);
+        assert_eq!(project.show(id.lines().next().unwrap())["scheduled_at"], "2100-01-01T00:00:00.000Z", "{time}");
+    }
+    project.configure("[schedules.lost]\ntype = 'echo'\ncron = '@daily'\nzone = 'Asia/Atlantis'\n");
+    let checked = jobq(&["check"]);
+    assert!(checked.contains("is not a time zone"), "{checked}");
+}

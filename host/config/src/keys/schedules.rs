@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use jiff::tz::TimeZone;
 use jobq_queue::{JobType, Payload, ScheduleSpec};
-use jobq_worker::{CronExpression, Missed, Overlap, Plan, PlanError};
+use jobq_worker::{CronExpression, Missed, Overlap, Plan, PlanError, time_zones};
 use serde_json::{Value as Json, json};
 
 use crate::credentials::redact;
@@ -133,7 +132,7 @@ fn zone<'k>() -> Kind<'k, String> {
     Kind::new(json!({ "type": "string", "minLength": 1 }), |setting| {
         let expected = "the name of a time zone such as \"Europe/Madrid\"";
         let name = setting.text(expected)?;
-        if TimeZone::get(name).is_ok() {
+        if time_zones().get(name).is_ok() {
             return Ok(name.to_owned());
         }
         let problem = setting.problem("is not a time zone", format!("expected {expected}"));
@@ -146,7 +145,7 @@ fn zone<'k>() -> Kind<'k, String> {
 
 /// Suggests a time zone for a misspelt name, or for a city without its continent.
 fn similar_zone(name: &str) -> Option<String> {
-    let zones: Vec<String> = jiff::tz::db().available().map(|zone| zone.as_str().to_owned()).collect();
+    let zones: Vec<String> = time_zones().available().map(|zone| zone.as_str().to_owned()).collect();
     // Only suggest names of the form `Region/City`. Most other names are short abbreviations, which are so alike that a
     // suggestion would often be wrong.
     let zones = zones.iter().filter_map(|zone| Some((zone, zone.rsplit_once('/')?.1)));

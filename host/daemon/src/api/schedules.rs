@@ -5,7 +5,7 @@ use std::time::Duration;
 use jiff::tz::TimeZone;
 use jobq_config::{Settings, suggest};
 use jobq_queue::{Daemon, Due, Enqueued, JobType, Schedule, Scheduler, Store, StoreError, Timestamp, WriteContext};
-use jobq_worker::Plan;
+use jobq_worker::{Plan, time_zones};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -104,7 +104,7 @@ impl ScheduleObject {
 
     /// Returns the time zone in which to display the occurrences.
     pub fn clock(&self) -> TimeZone {
-        let zone = if self.cron.is_some() { TimeZone::get(&self.zone).ok() } else { None };
+        let zone = if self.cron.is_some() { time_zones().get(&self.zone).ok() } else { None };
         zone.unwrap_or(TimeZone::UTC)
     }
 
@@ -125,7 +125,7 @@ impl ScheduleObject {
 pub fn upcoming(plan: &Plan, next_at: Option<Timestamp>, now: Timestamp) -> Vec<Timestamp> {
     match next_at {
         Some(first) if first > now => {
-            std::iter::once(first).chain(plan.recurrence().after(first)).take(SHOWN).collect()
+            std::iter::once(first).chain(plan.recurrence().after(plan.recurrence().end_of(first))).take(SHOWN).collect()
         }
         _ => plan.recurrence().after(now).take(SHOWN).collect(),
     }

@@ -77,8 +77,11 @@ pub(crate) fn decide(schedule: &Schedule, now: Timestamp) -> Decision {
         return Decision::Tick(due(plan, stored, now));
     }
 
+    // Without a next occurrence, the schedule may have been retimed, and its last one says nothing about the new times.
+    let passed = last_at.map(|last| if schedule.next_at.is_some() { plan.recurrence().end_of(last) } else { last });
+
     // A stored occurrence that lies far beyond the next one was computed while the clock was ahead.
-    let next_at = plan.recurrence().next_after(last_at.map_or(now, |last| last.max(now)));
+    let next_at = plan.recurrence().next_after(passed.map_or(now, |passed| passed.max(now)));
     let latest_plausible = next_at.map(|next_at| next_at.after(MAX_CLOCK_JUMP));
     if !was_clock_set_back && schedule.next_at.is_some() && schedule.next_at <= latest_plausible {
         return Decision::Wait(schedule.next_at);
@@ -102,7 +105,7 @@ fn due(plan: Plan, first: Timestamp, now: Timestamp) -> DueOccurrences {
         occurrences.drain(..occurrences.len().saturating_sub(1));
         occurrences.retain(|occurrence| plan.missed == Missed::Last || !is_missed(occurrence));
     }
-    let next_at = plan.recurrence().next_after(now);
+    let next_at = plan.recurrence().next_after(plan.recurrence().end_of(first).max(now));
     DueOccurrences { plan, occurrences, missed_since, last_at, next_at }
 }
 
@@ -210,6 +213,43 @@ mod tests {
         daily.last_at = Some(at("2036-12-01T02:30:00Z"));
         let due = tick(&daily, NOW);
         assert_eq!((due.occurrences.len(), due.last_at, due.next_at), (0, None, Some(at("2026-12-02T02:30:00Z"))));
+    }
+
+    /// 09:00 in Tokyo is at 00:00 UTC.
+    fn in_tokyo(cron: &str, next_at: &str) -> Schedule {
+        let mut schedule = schedule(cron, "all", Some(next_at));
+        schedule.spec.zone = "Asia/Tokyo".into();
+        schedule
+    }
+
+    #[test]
+    fn an_occurrence_from_other_time_zone_data_is_enqueued_once() {
+        for stored in ["2026-11-30T22:00:00Z", "2026-11-30T23:00:00Z", "2026-11-30T23:30:00Z", "2026-12-01T01:00:00Z"] {
+            for now in [stored, NOW] {
+                let due = tick(&in_tokyo("0 9 * * *", stored), now);
+                assert_eq!(due.occurrences, [at(stored)], "at {now}");
+                assert_eq!(due.next_at, Some(at("2026-12-02T00:00:00Z")), "{stored} at {now}");
+            }
+        }
+        let due = tick(&in_tokyo("0,30 9 * * *", "2026-11-30T23:00:00Z"), "2026-11-30T23:00:00Z");
+        assert_eq!(due.next_at, Some(at("2026-12-01T00:30:00Z")));
+    }
+
+    #[test]
+    fn a_daemon_that_starts_with_other_time_zone_data_does_not_repeat_the_last_occurrence() {
+        let mut daily = in_tokyo("0 9 * * *", "2026-12-01T23:00:00Z");
+        daily.last_at = Some(at("2026-11-30T23:00:00Z"));
+        assert_matches!(decide(&daily, at("2026-11-30T23:30:00Z")), Decision::Wait(until) if until == daily.next_at);
+        daily.next_at = None;
+        assert_eq!(tick(&daily, "2026-11-30T23:30:00Z").next_at, Some(at("2026-12-01T00:00:00Z")), "it was retimed");
+    }
+
+    #[test]
+    fn each_time_that_the_clocks_skip_gets_a_job() {
+        let mut nightly = schedule("0 2,3 * * *", "last", Some("2027-03-28T01:00:00Z"));
+        nightly.spec.zone = "Europe/Madrid".into();
+        let due = tick(&nightly, "2027-03-28T01:00:00.5Z");
+        assert_eq!((due.occurrences.len(), due.next_at), (2, Some(at("2027-03-29T00:00:00Z"))));
     }
 
     #[test]

@@ -1,11 +1,11 @@
-//! Cron expressions: five fields as in Vixie cron, or six with a leading seconds field.
+//! Cron expressions: five fields as in Debian's cron, or six with a leading seconds field.
 
 use croner::errors::CronError;
 use croner::parser::{CronParser, Seconds, Year};
 use croner::{Cron, YEAR_UPPER_LIMIT};
-use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::{AmbiguousOffset, TimeZone};
+use jiff::{SignedDuration, Timestamp};
 use thiserror::Error;
 
 /// The name of each field and a description of its valid values, for error messages.
@@ -25,12 +25,16 @@ const MAX_LEN: usize = 1_000;
 /// which has a gap of 40 years around most turns of a century.
 const CYCLE_YEARS: i16 = 41;
 
+/// The most occurrences at one change of the clocks: every minute of three hours, and the one after them. It keeps a
+/// search short if an expression lists seconds too.
+const MAX_AT_A_CHANGE: usize = 181;
+
 /// A valid cron expression that fires at least once.
 #[derive(Clone, Debug)]
 pub struct CronExpression {
     cron: Box<Cron>,
-    /// Whether the hour field lists specific hours, instead of `*` or a step such as `*/2`.
-    has_fixed_hours: bool,
+    /// Whether neither the minute nor the hour begins with `*`.
+    has_fixed_times: bool,
 }
 
 /// The error for a cron expression that is malformed or never fires.
@@ -75,24 +79,29 @@ impl CronExpression {
             return Err(ExpressionError::TooLong);
         }
         let cron = Box::new(parse(text).map_err(|_| explain(text))?);
-        let hours = &cron.pattern.hours;
-        let has_fixed_hours = !hours.from_wildcard && hours.step == 1;
+        let has_fixed_times = match text.split_whitespace().collect::<Vec<_>>()[..] {
+            [.., minute, hour, _, _, _] => !minute.starts_with('*') && !hour.starts_with('*'),
+            _ => !text.trim().eq_ignore_ascii_case("@hourly"),
+        };
         // croner searches until its last year, so starting one cycle before that keeps a search in vain short.
         let start = DateTime::constant(YEAR_UPPER_LIMIT as i16 - CYCLE_YEARS, 1, 1, 0, 0, 0, 0);
         match cron.find_next_occurrence(&start, true) {
-            Ok(_) => Ok(Self { cron, has_fixed_hours }),
+            Ok(_) => Ok(Self { cron, has_fixed_times }),
             Err(_) => Err(ExpressionError::Never),
         }
     }
 
     /// Returns the first time after `after` at which the expression fires in a time zone.
     ///
-    /// Daylight saving time can skip or repeat an hour. An expression with fixed hours still fires exactly once: right
-    /// after a skipped hour, or the first time that a repeated hour occurs. An expression whose hour field is `*` or a
-    /// step fires whenever the clock shows a matching time.
+    /// Daylight saving time can skip or repeat an hour. An expression with fixed times still fires once for each of
+    /// them: right after a skipped hour, or the first time that a repeated hour occurs. Any other expression fires
+    /// whenever the clock shows a matching time.
     pub(super) fn next_after(&self, after: Timestamp, zone: &TimeZone) -> Option<Timestamp> {
-        if !self.has_fixed_hours {
+        if !self.has_fixed_times {
             return self.next_on_the_clock(after, zone);
+        }
+        if let Some(next) = self.next_at_the_same_change(after, zone) {
+            return Some(next);
         }
         let mut civil = zone.to_datetime(after);
         loop {
@@ -102,6 +111,21 @@ impl CronExpression {
                 return Some(instant);
             }
         }
+    }
+
+    /// If the clocks have just gone forward, several times can be due at once, as with `0 2,3 * * *`. They follow each
+    /// other by a millisecond, because its instant identifies an occurrence. Returns the one after `after`, if any.
+    fn next_at_the_same_change(&self, after: Timestamp, zone: &TimeZone) -> Option<Timestamp> {
+        let change = Timestamp::from_second(after.as_second()).ok()?;
+        let just_before = change.checked_sub(SignedDuration::from_secs(1)).ok()?;
+        if zone.to_offset(change) <= zone.to_offset(just_before) {
+            return None;
+        }
+        let next = |civil: &DateTime| self.cron.find_next_occurrence(civil, false).ok();
+        let shown = zone.to_datetime(change);
+        let due = std::iter::successors(next(&zone.to_datetime(just_before)), next).take_while(|time| *time <= shown);
+        let mut instants = due.take(MAX_AT_A_CHANGE).zip(change.as_millisecond()..).map(|(_, instant)| instant);
+        Timestamp::from_millisecond(instants.find(|instant| *instant > after.as_millisecond())?).ok()
     }
 
     /// Returns the first instant after `after` at which the zone's clocks show a matching time, or `None` if they skip
@@ -132,7 +156,7 @@ impl CronExpression {
 
 /// Parses an expression, accepting `0/5` for `0-59/5` as Quartz and Kubernetes do.
 ///
-/// As in Vixie cron, a date normally has to match either the day of the month or the weekday. If one of those two
+/// As in Debian's cron, a date normally has to match either the day of the month or the weekday. If one of those two
 /// fields begins with `*`, the date has to match both. For example, `*/2` with `MON` fires only on Mondays that fall on
 /// an odd day of the month.
 fn parse(text: &str) -> Result<Cron, CronError> {
@@ -179,6 +203,7 @@ fn explain(text: &str) -> ExpressionError {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::schedule::time_zones;
 
     #[test]
     fn expressions_of_five_and_six_fields_and_nicknames_are_accepted() {
@@ -220,12 +245,12 @@ mod tests {
 
     #[test]
     fn the_search_on_the_clock_agrees_with_croners_around_changes_of_the_clocks() {
-        let zone = TimeZone::get("Europe/Madrid").unwrap();
-        for text in ["*/20 * * * *", "30 */2 * * *", "59 */23 L 2 +SUN#5", "10 0-4/2 * 3,10 SUNL", "0 */2 1 * *"] {
+        let zone = time_zones().get("Europe/Madrid").unwrap();
+        for text in ["*/20 * * * *", "30 */2 * * *", "59 */23 L 2 +SUN#5", "*/50 0-4/2 * 3,10 SUNL", "0 */2 1 * *"] {
             let expression = CronExpression::parse(text).unwrap();
             for change in ["2027-03-28T01:00:00Z", "2027-10-31T01:00:00Z"] {
                 for minutes in (-150..150).step_by(25) {
-                    let after = change.parse::<Timestamp>().unwrap() + jiff::SignedDuration::from_mins(minutes);
+                    let after = change.parse::<Timestamp>().unwrap() + SignedDuration::from_mins(minutes);
                     let expected = expression.cron.find_next_occurrence(&after.to_zoned_datetime(zone.clone()), false);
                     let found = expression.next_on_the_clock(after, &zone);
                     assert_eq!(found, Some(expected.unwrap().timestamp()), "{text} after {after}");

@@ -10,6 +10,7 @@ use thiserror::Error;
 
 use super::cron::{CronExpression, ExpressionError};
 use super::recurrence::Recurrence;
+use super::time_zones;
 
 /// The start of 2100, when every time zone follows its latest rule for daylight saving time.
 const UNDER_CURRENT_RULES: jiff::Timestamp = jiff::Timestamp::constant(4_102_444_800, 0);
@@ -143,7 +144,7 @@ impl Plan {
             (Some(cron), None) => {
                 let expression = CronExpression::parse(cron)
                     .map_err(|error| PlanError::Cron(cron.chars().take(80).collect(), error))?;
-                let zone = TimeZone::get(&spec.zone).map_err(|_| PlanError::Zone(spec.zone.clone()))?;
+                let zone = time_zones().get(&spec.zone).map_err(|_| PlanError::Zone(spec.zone.clone()))?;
                 if expression.next_after(UNDER_CURRENT_RULES, &zone).is_none() {
                     return Err(PlanError::Skipped(cron.clone(), spec.zone.clone()));
                 }
@@ -233,7 +234,7 @@ mod tests {
             name: "s".into(),
             job_type: "work".into(),
             payload: "{}".into(),
-            cron: Some("* * 2-3/2 * 3 SUN#2".into()),
+            cron: Some("* * 2 * 3 SUN#2".into()),
             every_ms: None,
             zone: zone.into(),
             missed: "last".into(),

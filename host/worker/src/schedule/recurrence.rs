@@ -7,6 +7,9 @@ use jobq_queue::Timestamp;
 
 use super::cron::CronExpression;
 
+/// By how many minutes two releases of the time zone data may disagree about a zone, with the most common first.
+const DISAGREEMENTS: [u64; 4] = [0, 60, 30, 120];
+
 /// The rule that determines a schedule's occurrences.
 #[derive(Clone, Debug)]
 pub enum Recurrence {
@@ -39,11 +42,24 @@ impl Recurrence {
         std::iter::successors(self.next_after(instant), |occurrence| self.next_after(*occurrence))
     }
 
+    /// Returns the instant that the occurrence after a `stored` one has to follow.
+    ///
+    /// That is `stored` itself, unless it was computed from other time zone data, by another version of jobq. If our data
+    /// puts the same local time later, the result is that later instant, so that it isn't enqueued too.
+    pub fn end_of(&self, stored: Timestamp) -> Timestamp {
+        if !matches!(self, Self::Cron(_, zone) if zone.to_fixed_offset().is_err()) {
+            return stored;
+        }
+        let is_occurrence = |time: &Timestamp| self.next_after(time.before(Duration::from_millis(1))) == Some(*time);
+        let candidates = DISAGREEMENTS.map(|minutes| stored.after(Duration::from_mins(minutes)));
+        candidates.into_iter().find(is_occurrence).unwrap_or(stored)
+    }
+
     /// Returns the last `limit` occurrences from `first` to `now`, oldest first. `first` itself counts as an
     /// occurrence.
     pub(crate) fn latest(&self, first: Timestamp, now: Timestamp, limit: usize) -> Vec<Timestamp> {
         let due_after = |start| self.after(start).take_while(|occurrence| *occurrence <= now).take(limit);
-        let occurrences: Vec<Timestamp> = std::iter::once(first).chain(due_after(first)).collect();
+        let occurrences: Vec<Timestamp> = std::iter::once(first).chain(due_after(self.end_of(first))).collect();
         if occurrences.len() <= limit {
             return occurrences;
         }

@@ -8,6 +8,7 @@ use jobq_queue::Timestamp;
 
 use super::cron::CronExpression;
 use super::recurrence::Recurrence;
+use super::time_zones;
 
 const MINUTE: i64 = 60_000;
 const DAY: i64 = 1440;
@@ -24,17 +25,17 @@ const SCHEDULES: [(&str, HourKind, Names); 9] = [
     ("30 2 * * *", HourKind::Named, |at| (at.hour, at.minute) == (2, 30)),
     ("0 0 * * *", HourKind::Named, |at| (at.hour, at.minute) == (0, 0)),
     ("40 1,2 * * SUN", HourKind::Named, |at| matches!((at.weekday, at.hour, at.minute), (0, 1 | 2, 40))),
-    ("*/20 0-3 * * 6,7", HourKind::Named, |at| matches!(at.weekday, 0 | 6) && at.hour <= 3 && at.minute % 20 == 0),
+    ("0-59/20 0-3 * * 6,7", HourKind::Named, |at| matches!(at.weekday, 0 | 6) && at.hour <= 3 && at.minute % 20 == 0),
     ("10 23 * * SAT", HourKind::Named, |at| (at.weekday, at.hour, at.minute) == (6, 23, 10)),
     ("0 */2 * * 6,7", HourKind::Any, |at| matches!(at.weekday, 0 | 6) && at.hour % 2 == 0 && at.minute == 0),
-    ("30 1-23/2 * * 6,7", HourKind::Any, |at| matches!(at.weekday, 0 | 6) && at.hour % 2 == 1 && at.minute == 30),
+    ("30 1-23/2 * * 6,7", HourKind::Named, |at| matches!(at.weekday, 0 | 6) && at.hour % 2 == 1 && at.minute == 30),
     ("50 * * * 6,7", HourKind::Any, |at| matches!(at.weekday, 0 | 6) && at.minute == 50),
-    ("*/30 * * * SUN", HourKind::Any, |at| at.weekday == 0 && at.minute % 30 == 0),
+    ("*/30 0-3 * * SUN", HourKind::Any, |at| at.weekday == 0 && at.hour <= 3 && at.minute % 30 == 0),
 ];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum HourKind {
-    /// The expression lists specific hours, and fires once for each matching time, even if the clock skips or repeats
+    /// The expression lists specific times, and fires once for each matching time, even if the clock skips or repeats
     /// it.
     Named,
     /// The expression fires whenever the clock shows a matching time.
@@ -57,7 +58,8 @@ impl Minute {
     }
 }
 
-/// The occurrences of every schedule between two instants, in minutes since 1970.
+/// The occurrences of every schedule between two instants, which are in minutes since 1970. The result is in
+/// milliseconds.
 fn walk(zone: &TimeZone, from: i64, to: i64) -> Vec<Vec<i64>> {
     let offset = |minute: i64| {
         i64::from(zone.to_offset(jiff::Timestamp::from_second(minute * 60).unwrap()).seconds()).div_euclid(60)
@@ -77,12 +79,12 @@ fn walk(zone: &TimeZone, from: i64, to: i64) -> Vec<Vec<i64>> {
         let passed = (now + before.min(current)..=local).step_by(RESOLUTION as usize);
         for (occurrences, (_, kind, names)) in occurrences.iter_mut().zip(SCHEDULES) {
             let fires = match kind {
-                HourKind::Any => names(Minute::of(local)),
-                HourKind::Named => passed.clone().any(|local| local >= shown_until && names(Minute::of(local))),
+                HourKind::Any => usize::from(names(Minute::of(local))),
+                HourKind::Named => {
+                    passed.clone().filter(|&local| local >= shown_until && names(Minute::of(local))).count()
+                }
             };
-            if fires {
-                occurrences.push(now);
-            }
+            occurrences.extend((now * MINUTE..).take(fires));
         }
         before = current;
     }
@@ -90,7 +92,7 @@ fn walk(zone: &TimeZone, from: i64, to: i64) -> Vec<Vec<i64>> {
 }
 
 fn compare(name: &str) {
-    let zone = TimeZone::get(name).unwrap();
+    let zone = time_zones().get(name).unwrap();
     let minute = |date: &str| date.parse::<jiff::Timestamp>().unwrap().as_second() / 60;
     let from = minute("2020-01-01T00:00Z");
     let to = minute("2036-01-01T00:00Z");
@@ -102,7 +104,6 @@ fn compare(name: &str) {
             .map(|occurrence| occurrence.as_millis())
             .take_while(|occurrence| *occurrence < to * MINUTE);
         let occurrences: Vec<i64> = occurrences.collect();
-        let expected: Vec<i64> = expected.iter().map(|occurrence| occurrence * MINUTE).collect();
         let differs = occurrences.iter().zip(&expected).position(|(occurrence, expected)| occurrence != expected);
         let shown = |occurrences: &[i64]| {
             occurrences

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use jiff::ZonedDateTime;
 use jiff::civil::DateTime;
+use jiff::fmt::temporal::DateTimeParser;
 use jiff::tz::TimeZone;
 use jobq_queue::{Moment, Tags, Timestamp};
+use jobq_worker::time_zones;
 
 use crate::api::Failure;
 
@@ -22,8 +23,8 @@ pub fn duration(text: &str) -> Result<Duration, Failure> {
 pub fn instant(text: &str) -> Result<Timestamp, Failure> {
     let refused = |reason: String| Failure::usage(format!("`{text}` is not a timestamp: {reason}"));
     let instant = if text.contains('[') {
-        let zoned = text.parse::<ZonedDateTime>().map_err(|error| refused(error.to_string()))?;
-        zoned.timestamp()
+        let zoned = DateTimeParser::new().parse_zoned_datetime_with(time_zones(), text);
+        zoned.map_err(|error| refused(error.to_string()))?.timestamp()
     } else if let Ok(instant) = text.parse::<jiff::Timestamp>() {
         instant
     } else {
@@ -74,14 +75,14 @@ pub fn tags(given: &[(String, String)]) -> Result<Tags, Failure> {
 
 /// Returns the system time zone, or UTC if there is none. An unknown zone in `TZ` is an error.
 fn local_zone(text: &str) -> Result<TimeZone, Failure> {
-    if let Ok(zone) = TimeZone::try_system() {
+    if let Ok(zone) = time_zones().try_system() {
         return Ok(zone);
     }
     if let Ok(name) = std::env::var("TZ")
         && !name.is_empty()
     {
         let failure = Failure::usage(format!("TZ is set to an unknown time zone, `{name}`"));
-        return Err(failure.hint(format!("`{text}` is a local time: install tzdata, correct TZ, or add a UTC offset")));
+        return Err(failure.hint(format!("`{text}` is a local time: correct TZ, or add a UTC offset")));
     }
     tracing::warn!("cannot determine the system time zone, so `{text}` is interpreted as UTC");
     Ok(TimeZone::UTC)
