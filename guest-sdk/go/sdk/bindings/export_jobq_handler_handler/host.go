@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"os"
 	"time"
-	_ "time/tzdata" // Under WASI, Go finds the sandbox's time zones only through ZONEINFO, which handlers don't get.
 
 	"plugin.local/jobq"
 	"plugin.local/jobq/bindings/hostcall"

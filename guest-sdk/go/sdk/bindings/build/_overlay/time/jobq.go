@@ -2,6 +2,11 @@ package time
 
 import "syscall"
 
+// Go knows no place for time zones on wasip1. These are jobq's, so that a handler agrees with its schedule.
+func init() {
+	platformZoneSources = []string{"/usr/share/zoneinfo/"}
+}
+
 // initLocal takes the local time zone from the variable TZ, as on Unix. The original always uses UTC. This can go
 // when the original reads TZ on wasip1.
 func initLocal() {
