@@ -78,7 +78,7 @@ fn a_webhook_without_a_grant_dies_and_names_the_grant() {
     let payload = format!(r#"{{"url": "{origin}/orders?key=hunter2", "body": {{"order": 17}}}}"#);
     let output = project.jobq(&["enqueue", "webhook", &payload, "--wait=5m"]);
     assert_eq!(output.code, 100, "{output:?}");
-    for part in [&format!("POST {origin}"), &format!("http = [\"{origin}\"]"), "[jobs.webhook]"] {
+    for part in [&format!("POST {origin}"), &format!("add \"{origin}\" to `http`"), "[jobs.webhook]"] {
         assert!(output.stderr.contains(part), "{part}: {output:?}");
     }
     assert!(!output.stderr.contains("hunter2"), "{output:?}");

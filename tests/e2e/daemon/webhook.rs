@@ -84,3 +84,37 @@ fn a_receiver_cannot_delay_a_retry_beyond_the_limit() {
     assert_eq!(project.await_status(&id, "dead")["attempts"], 2);
     daemon.stop();
 }
+
+#[gate_test]
+fn the_status_decides_whatever_becomes_of_the_body() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let origin = format!("http://{}", listener.local_addr().unwrap());
+    let project = TestProject::new(&format!("[jobs.webhook]\nhttp = [\"{origin}\"]\nmax_response = 2000\n"));
+    project.plugin_bytes("webhook", &std::fs::read(jobq_harness::plugins().join("webhook.wasm")).unwrap());
+    let daemon = project.daemon();
+    let answer = |timeout_ms: u32, response: &str| {
+        let payload = json!({"url": origin, "body": 1, "timeout_ms": timeout_ms}).to_string();
+        let id = project.enqueue("webhook", &payload, &["--max-attempts", "1"]);
+        let (mut stream, _) = listener.accept().unwrap();
+        receive(&stream);
+        stream.write_all(response.replacen("\r\n", "\r\nconnection: close\r\n", 1).as_bytes()).unwrap();
+        (id, stream)
+    };
+
+    for rest in [
+        "content-length: 3\r\n\r\nok",
+        "content-encoding: gzip\r\ncontent-length: 2\r\n\r\nok",
+        "transfer-encoding: chunked\r\n\r\nnot a chunk\r\n",
+        "content-length: 2001\r\n\r\n",
+        &format!("\r\n{}", "x".repeat(2001)),
+    ] {
+        let (id, _) = answer(60_000, &format!("HTTP/1.1 200 OK\r\n{rest}"));
+        project.await_status(&id, "completed");
+        let (id, _) = answer(60_000, &format!("HTTP/1.1 410 Gone\r\n{rest}"));
+        assert!(project.await_death(&id).contains("answered 410"), "{rest}");
+    }
+
+    let (id, _stalled) = answer(5_000, "HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\nok");
+    assert_eq!(project.await_status(&id, "completed")["result"], r#"{"status":200,"signed":false,"answer":"ok"}"#);
+    daemon.stop();
+}

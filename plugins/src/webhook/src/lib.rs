@@ -8,12 +8,14 @@
 //! receiver can detect duplicates. If the variable WEBHOOK_SECRET is set, each attempt also sends a fresh
 //! `webhook-timestamp` and `webhook-signature`, as specified by Standard Webhooks 1.0.
 //!
-//! A 2xx status completes the job. A transient failure is retried, after `Retry-After` if the response has it; the host caps
-//! that delay. Other statuses are fatal, including redirects, because following one could turn the request into a GET.
+//! A 2xx status completes the job, whatever becomes of the response's body. A transient failure is retried, after
+//! `Retry-After` if the response has it; the host caps that delay. Other statuses are fatal, including redirects, because
+//! following one could turn the request into a GET.
 
 mod payload;
 mod signature;
 
+use std::io::{self, Read};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use jobq_guest::{Context, Error, Result, fatal, http, log, retry};
@@ -22,7 +24,7 @@ use crate::payload::Hook;
 use crate::signature::Secret;
 
 /// The number of bytes of the response's body that the result keeps.
-const MAX_ANSWER: usize = 1_000;
+const MAX_ANSWER: u64 = 1_000;
 
 jobq_guest::handler!(webhook);
 
@@ -44,13 +46,25 @@ fn deliver(hook: &Hook, secret: Option<&str>, ctx: &Context) -> Result<Delivered
     let request = request(hook, secret.as_ref(), ctx)?;
 
     let start = Instant::now();
-    let response = request.send(ctx)?;
+    let response = request.stream(ctx)?;
     let status = response.status();
     let origin = hook.url.origin();
     log::info!("{origin} answered {status} within {} ms", start.elapsed().as_millis());
 
-    let response = response.error_for_status()?;
-    Ok(Delivered { status, signed: secret.is_some(), answer: response.text().into_owned() })
+    let answer = read_answer(response.error_for_status()?);
+    Ok(Delivered { status, signed: secret.is_some(), answer })
+}
+
+/// Returns the start of a body, or as much of it as arrives. It can't fail, because the receiver has accepted the event.
+fn read_answer(mut body: impl Read) -> String {
+    let mut start = Vec::new();
+    // Dropping the rest unread would close the connection, which may still be sending the request.
+    let read =
+        body.by_ref().take(MAX_ANSWER).read_to_end(&mut start).and_then(|_| io::copy(&mut body, &mut io::sink()));
+    if let Err(error) = read {
+        log::warn!("the event was accepted, but the response's body is incomplete: {error}");
+    }
+    String::from_utf8_lossy(&start).into_owned()
 }
 
 /// An invalid secret is retried, so that the job succeeds once the operator has corrected the settings.
@@ -60,13 +74,14 @@ fn invalid_secret(problem: &str, ctx: &Context) -> Error {
 
 fn request(hook: &Hook, secret: Option<&Secret>, ctx: &Context) -> Result<http::Request> {
     let body = hook.body.get();
-    let mut request =
-        http::post(hook.url.to_string()).body(body).timeout(hook.timeout()).max_redirects(0).first_bytes(MAX_ANSWER);
+    let mut request = http::post(hook.url.to_string()).body(body).timeout(hook.timeout()).max_redirects(0);
     for (name, value) in &hook.headers.0 {
         request = request.header(name, value);
     }
 
     let mut default_headers = vec![
+        // Without this header, the SDK fails if a receiver compresses its response all the same.
+        ("Accept-Encoding", "identity".into()),
         ("Content-Type", "application/json".into()),
         ("Idempotency-Key", ctx.job_id().into()),
         ("webhook-id", ctx.job_id().into()),
@@ -127,16 +142,16 @@ mod tests {
             (r#""timeout_ms": 0"#, "at `timeout_ms`: invalid value"),
         ] {
             let payload = format!(r#"{{"url": "https://a.example", "body": 1, {fields}}}"#);
-            let result = run(&Fake::new().http(Response::new(200)), Some("key"), &payload);
+            let result = run(&Fake::new().http(Response::new(200)), Some("a2V5"), &payload);
             assert!(matches!(&result, Err(Error::Fatal(message)) if message.contains(expected)), "{result:?}");
         }
     }
 
     #[test]
     fn the_signature_covers_an_id_from_the_payload() {
-        let request = sent(Some("key"), r#"{"url": "https://a.example", "body": 1, "headers": {"Webhook-Id": "e7"}}"#);
+        let request = sent(Some("a2V5"), r#"{"url": "https://a.example", "body": 1, "headers": {"Webhook-Id": "e7"}}"#);
         let timestamp = request.header("webhook-timestamp").unwrap().parse().unwrap();
-        let signature = Secret::parse("key").unwrap().sign("e7", timestamp, "1").unwrap();
+        let signature = Secret::parse("a2V5").unwrap().sign("e7", timestamp, "1").unwrap();
         assert_eq!(request.header("webhook-signature"), Some(&*signature));
     }
 
@@ -207,7 +222,13 @@ mod tests {
     #[test]
     fn a_long_answer_is_delivered_all_the_same() {
         let answer = run(&Fake::new().http(Response::new(200).with_body("x".repeat(5_000))), None, PAID).unwrap();
-        assert!(answer.contains(&format!("\"{}\"", "x".repeat(MAX_ANSWER))), "{answer}");
+        assert!(answer.contains(&format!("\"{}\"", "x".repeat(MAX_ANSWER as usize))), "{answer}");
+    }
+
+    #[test]
+    fn a_compressed_answer_is_delivered_all_the_same() {
+        let fake = Fake::new().http(Response::new(200).with_header("Content-Encoding", "gzip").with_body("?"));
+        assert!(run(&fake, None, PAID).is_ok());
     }
 
     #[test]

@@ -1,23 +1,25 @@
 //! Standard Webhooks 1.0 signatures. Most languages have a library that verifies them.
 
 use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
+use base64::engine::general_purpose::{STANDARD, STANDARD_PAD_INDIFFERENT};
 use hmac::digest::InvalidLength;
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
+
+const NOT_BASE64: &str =
+    "is not Base64, with or without whsec_ before it (to sign with a text, encode it: printf %s TEXT | base64)";
 
 /// The signing key, from the variable WEBHOOK_SECRET.
 pub(crate) struct Secret(Vec<u8>);
 
 impl Secret {
-    /// Decodes the Base64 after `whsec_`, and uses any other text as the key itself.
+    /// Decodes Base64. As in the reference libraries, the prefix `whsec_` and the padding are optional.
     ///
     /// An error completes a sentence that starts with the variable's name, and never contains the secret.
     pub(crate) fn parse(text: &str) -> Result<Secret, &'static str> {
-        let key = match text.strip_prefix("whsec_") {
-            Some(base64) => STANDARD.decode(base64).map_err(|_| "begins with whsec_, but the rest is not Base64")?,
-            None => text.as_bytes().to_vec(),
-        };
+        let text = text.trim();
+        let key =
+            STANDARD_PAD_INDIFFERENT.decode(text.strip_prefix("whsec_").unwrap_or(text)).map_err(|_| NOT_BASE64)?;
         if key.is_empty() { Err("is empty") } else { Ok(Secret(key)) }
     }
 
@@ -43,18 +45,19 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_without_the_prefix_is_not_decoded() {
-        // These values are from test case 2 of RFC 4231.
-        let mut mac = Hmac::<Sha256>::new_from_slice(&Secret::parse("Jefe").unwrap().0).unwrap();
-        mac.update(b"what do ya want for nothing?");
-        let expected = "W9zBRr9gdU5qBCQmCJV1x1oAPwidJzmDnexYuWTsOEM=";
-        assert_eq!(STANDARD.encode(mac.finalize().into_bytes()), expected);
+    fn every_spelling_of_a_secret_gives_the_signature_of_the_reference_library() {
+        // From `Webhook(secret).sign` of the Python package standardwebhooks 1.4.2.
+        for secret in ["whsec_aHVudGVyMg==", "aHVudGVyMg==", "whsec_aHVudGVyMg", "aHVudGVyMg", "whsec_aHVudGVyMg==\n"] {
+            let signature = Secret::parse(secret).unwrap().sign("e7", 1_800_000_000, r#""é""#);
+            assert_eq!(signature, Ok("v1,+Qu8Ut9Sj09ZysWASRj+Wk4D2IzJVHkKtV1aB+yobl0=".into()), "{secret:?}");
+        }
     }
 
     #[test]
     fn the_error_does_not_contain_the_secret() {
-        let not_base64 = "begins with whsec_, but the rest is not Base64";
-        for (text, wrong) in [("", "is empty"), ("whsec_", "is empty"), ("whsec_hunter2!", not_base64)] {
+        for (text, wrong) in
+            [("", "is empty"), ("whsec_", "is empty"), ("whsec_hunter2!", NOT_BASE64), ("hunter 2", NOT_BASE64)]
+        {
             assert_eq!(Secret::parse(text).err(), Some(wrong), "{text:?}");
         }
     }
