@@ -32,6 +32,7 @@ mod released_guests;
 mod reload;
 mod schedules;
 mod secrets;
+mod send_email;
 mod settings;
 mod shared_server;
 mod shared_settings;

@@ -1,7 +1,8 @@
 """A mail server for the tests: aiosmtpd, once with TLS and a login, once with neither.
 
 Prints a line of JSON with its ports, then one for every message that it takes.
-It refuses `nobody@` permanently and `busy@` temporarily.
+It refuses `nobody@` permanently and `busy@` temporarily, and `remote@` without a login. It takes 100 recipients at a
+time, and refuses the next with the code that follows `many` in its address. Without TLS, it never answers QUIT.
 
   server.py AUTHORITY      writes the certificate authority of its certificate into this file
 """
@@ -29,6 +30,10 @@ class Mailbox:
             return "550 5.1.1 nobody of that name here"
         if address.startswith("busy@"):
             return "450 4.2.1 try again later"
+        if address.startswith("remote@") and not session.authenticated:
+            return "530 5.7.0 Authentication required"
+        if len(envelope.rcpt_tos) == 100:
+            return f"{address.removeprefix('many')[:3]} Too many recipients"
         envelope.rcpt_tos.append(address)
         return "250 2.1.5 fine"
 
@@ -36,6 +41,11 @@ class Mailbox:
         message = envelope.content.decode()
         say({"from": envelope.mail_from, "to": envelope.rcpt_tos, "login": bool(session.authenticated), "message": message})
         return "250 2.0.0 queued as 4F2"
+
+    async def handle_QUIT(self, server, session, envelope):
+        if server.hostname == "silent.test":
+            await asyncio.Event().wait()
+        return "221 bye"
 
 
 def authenticate(server, session, envelope, mechanism, login):
@@ -56,7 +66,7 @@ async def main(authority: str) -> None:
     login = {"authenticator": authenticate, "auth_required": True, "auth_require_tls": False}
     loop = asyncio.get_running_loop()
     secure = await loop.create_server(lambda: SMTP(Mailbox(), hostname="mx.test", **login), "127.0.0.1", 0, ssl=tls)
-    plain = await loop.create_server(lambda: SMTP(Mailbox(), hostname="mx.test", data_size_limit=0), "127.0.0.1", 0)
+    plain = await loop.create_server(lambda: SMTP(Mailbox(), hostname="silent.test", data_size_limit=0), "127.0.0.1", 0)
     say({"secure": port(secure), "plain": port(plain)})
     await asyncio.gather(secure.serve_forever(), plain.serve_forever())
 

@@ -10,9 +10,11 @@
 mod address;
 mod attachment;
 mod connection;
+mod delivery;
 mod email;
 mod message;
 mod relay;
+mod reply;
 mod sender;
 mod smtp;
 
@@ -21,6 +23,7 @@ use std::time::SystemTime;
 use jobq_guest::{Context, Result, fatal, log, retry};
 
 use crate::address::Mailbox;
+use crate::delivery::Delivered;
 use crate::email::Email;
 use crate::message::{Bcc, Envelope};
 use crate::relay::Relay;
@@ -48,7 +51,7 @@ enum Sent {
         recipients: usize,
         refused: Vec<String>,
         bytes: usize,
-        /// The mail server's reply to the message.
+        /// The mail server's last reply to the message.
         answer: String,
     },
 }
@@ -102,10 +105,8 @@ fn send_to_relay(email: &Email, from: Mailbox, relay: &Relay, ctx: &Context) -> 
         primary: if email.to.is_empty() { email.recipients() } else { email.to.len() },
     };
 
-    let accepted = relay.send(&mail, ctx)?;
-    let recipients = mail.recipients.len() - accepted.refused.len();
-    log::info!("{} accepted {} bytes for {recipients} recipients: {}", relay.name(), text.len(), accepted.reply);
-    Ok(Sent::Relayed { recipients, refused: accepted.refused, bytes: text.len(), answer: accepted.reply })
+    let Delivered { recipients, refused, answer } = relay.send(&mail, ctx)?;
+    Ok(Sent::Relayed { recipients, refused, bytes: text.len(), answer })
 }
 
 #[cfg(test)]

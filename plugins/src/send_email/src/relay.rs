@@ -1,11 +1,12 @@
 //! The SMTP relay, if one is configured.
 
-use std::io::ErrorKind;
+use std::io::{ErrorKind, Read, Write};
 
 use jobq_guest::{Context, Result, retry};
 
 use crate::connection::connect;
-use crate::smtp::{self, Accepted, Login, Mail};
+use crate::delivery::{Delivered, deliver};
+use crate::smtp::{Login, Mail, Session};
 
 /// The address of the mail server, and the credentials for it.
 pub(crate) struct Relay {
@@ -34,11 +35,15 @@ impl Relay {
         Ok(Self { host: host.into(), port, login })
     }
 
-    pub(crate) fn name(&self) -> String {
+    fn name(&self) -> String {
         format!("{}:{}", self.host, self.port)
     }
 
-    pub(crate) fn send(&self, mail: &Mail<'_>, ctx: &Context) -> Result<Accepted> {
+    pub(crate) fn send(&self, mail: &Mail<'_>, ctx: &Context) -> Result<Delivered> {
+        deliver(mail, || self.open(mail.from, ctx), ctx)
+    }
+
+    fn open(&self, from: &str, ctx: &Context) -> Result<Session<impl Read + Write + use<>>> {
         let connection = connect(self.host.trim_matches(['[', ']']), self.port).map_err(|error| {
             let hint = match error.kind() {
                 ErrorKind::PermissionDenied => format!(
@@ -50,7 +55,7 @@ impl Relay {
             };
             retry(format!("cannot connect to the mail server {}: {error}{hint}", self.name()))
         })?;
-        smtp::send(connection, self.login.as_ref(), mail)
+        Session::open(connection, self.login.as_ref(), from)
     }
 }
 
@@ -92,7 +97,7 @@ mod tests {
         let result = Fake::new().run(
             |_: jobq_guest::RawJson, ctx: &Context| {
                 let mail = Mail { from: "a@example.com", recipients: vec!["b@example.com"], text: b"", primary: 1 };
-                relay.send(&mail, ctx).map(|accepted| accepted.reply)
+                relay.send(&mail, ctx).map(|delivered| delivered.answer)
             },
             "{}",
         );

@@ -1,26 +1,22 @@
-//! Hands a message to a mail server (RFC 5321), over any connection.
+//! One transaction with a mail server (RFC 5321), over any connection.
 //!
 //! Transient failures are retried: 4xx replies, a broken connection, and anything that a change of settings can fix. A
 //! permanent rejection of all primary recipients or of the message itself is fatal.
 
-use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
+use std::io::{self, BufReader, BufWriter, Read, Write};
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use jobq_guest::{Error, Result, fatal, log, retry};
+use jobq_guest::{Result, fatal, log, retry};
 
-/// The limit on all lines of one reply together, in bytes.
-const MAX_REPLY: u64 = 64 << 10;
-
-/// The number of characters of a reply that an error quotes.
-const MAX_QUOTED: usize = 300;
+use crate::reply::{Reply, broken};
 
 /// A message with its envelope.
 pub(crate) struct Mail<'a> {
     pub(crate) from: &'a str,
     pub(crate) recipients: Vec<&'a str>,
     pub(crate) text: &'a [u8],
-    /// The number of leading recipients that the message is for. The remaining recipients get copies.
+    /// The number of leading recipients that the message is for. The others get copies, once one of these is accepted.
     pub(crate) primary: usize,
 }
 
@@ -30,38 +26,46 @@ pub(crate) struct Login {
     pub(crate) password: String,
 }
 
-/// The outcome of a message that the server accepted.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Accepted {
-    /// The server's reply, which often contains its id for the message.
-    pub(crate) reply: String,
+/// The outcome of a transaction. A recipient that is in neither list needs another one.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Sent<'a> {
+    pub(crate) accepted: Vec<&'a str>,
     /// The recipients that the server refused permanently.
-    pub(crate) refused: Vec<String>,
+    pub(crate) refused: Vec<&'a str>,
+    /// The server's reply to the message, or `None` if it accepted no recipient.
+    pub(crate) reply: Option<String>,
 }
 
-/// Runs one SMTP session, which delivers `mail`.
-pub(crate) fn send(connection: impl Read + Write, login: Option<&Login>, mail: &Mail<'_>) -> Result<Accepted> {
-    let mut session = Session { connection: BufReader::new(connection) };
-    session.reply()?.or_retry("a new connection")?;
-    let own_domain = mail.from.rsplit_once('@').map_or("localhost", |(_, domain)| domain);
-    let extensions = session.command(&format!("EHLO {own_domain}"))?.or_retry("EHLO")?;
-    if let Some(login) = login {
-        session.log_in(login, &extensions)?;
-    }
-
-    session.command(&format!("MAIL FROM:<{}>", mail.from))?.or_retry("the sender")?;
-    let refused = session.recipients(mail)?;
-    let reply = session.data(mail.text)?;
-    // The server has accepted the message, so a failure to quit must not cause a retry.
-    _ = session.command("QUIT");
-    Ok(Accepted { reply: reply.text, refused })
-}
-
-struct Session<C: Read + Write> {
+/// A connection that is ready for a transaction.
+pub(crate) struct Session<C: Read + Write> {
     connection: BufReader<C>,
 }
 
 impl<C: Read + Write> Session<C> {
+    /// Greets the server with the domain of the sender `from`, and logs in.
+    pub(crate) fn open(connection: C, login: Option<&Login>, from: &str) -> Result<Self> {
+        let mut session = Self { connection: BufReader::new(connection) };
+        Reply::read(&mut session.connection)?.or_retry("a new connection")?;
+        let own_domain = from.rsplit_once('@').map_or("localhost", |(_, domain)| domain);
+        let extensions = session.command(&format!("EHLO {own_domain}"))?.or_retry("EHLO")?;
+        if let Some(login) = login {
+            session.log_in(login, &extensions)?;
+        }
+        Ok(session)
+    }
+
+    /// Sends `mail` to the recipients that the server accepts. Fails unless it accepts or refuses at least one.
+    pub(crate) fn send<'a>(mut self, mail: &Mail<'a>) -> Result<Sent<'a>> {
+        self.command(&format!("MAIL FROM:<{}>", mail.from))?.or_retry("the sender")?;
+        let mut sent = self.recipients(mail)?;
+        if !sent.accepted.is_empty() {
+            sent.reply = Some(self.data(mail.text)?);
+        }
+        // The reply isn't awaited. If the attempt timed out here, the next one would send the message again.
+        _ = self.write("QUIT\r\n");
+        Ok(sent)
+    }
+
     fn log_in(&mut self, login: &Login, extensions: &Reply) -> Result<()> {
         let offers_plain = |line: &str| {
             let mut words = line.split([' ', '=']);
@@ -78,76 +82,60 @@ impl<C: Read + Write> Session<C> {
         self.command(&format!("AUTH PLAIN {token}"))?.or_retry("MAIL_USER and MAIL_PASSWORD").map(drop)
     }
 
-    /// Names the recipients, and returns those that are refused permanently.
-    ///
-    /// A temporary refusal fails the attempt before the message is sent, so the retry sends no duplicates.
-    fn recipients(&mut self, mail: &Mail<'_>) -> Result<Vec<String>> {
-        let mut refused = Vec::new();
-        let mut reasons = Vec::new();
+    /// Names recipients until the server has enough. A temporary refusal fails before the message is sent.
+    fn recipients<'a>(&mut self, mail: &Mail<'a>) -> Result<Sent<'a>> {
+        let mut sent = Sent::default();
+        let mut refusals = Vec::new();
+        // Why the server won't take a recipient from this client. That recipient is left for another transaction.
+        let mut denial = None;
         for (index, recipient) in mail.recipients.iter().enumerate() {
             let reply = self.command(&format!("RCPT TO:<{recipient}>"))?;
             if reply.is_positive() {
+                sent.accepted.push(recipient);
                 continue;
+            }
+            // The same codes can mean a full mailbox, which shows when the next transaction begins with this recipient.
+            if index > 0 && reply.may_mean_too_many() {
+                break;
             }
             let reason = reply.about(recipient);
             if reply.is_temporary() {
                 return Err(retry(reason));
             }
             log::warn!("{reason}");
-            refused.push((*recipient).to_owned());
-            reasons.push(reason);
-            if index < mail.primary && refused.len() == mail.primary {
-                return Err(fatal(reasons.join("; ")));
+            if reply.blames_the_address() {
+                sent.refused.push(recipient);
+                refusals.push(reason);
+            } else {
+                denial.get_or_insert(reason);
+            }
+            if index + 1 == mail.primary && sent.accepted.is_empty() {
+                return Err(denial.map_or_else(|| fatal(refusals.join("; ")), retry));
             }
         }
-        Ok(refused)
+        match denial {
+            Some(reason) if sent.accepted.is_empty() && sent.refused.is_empty() => Err(retry(reason)),
+            _ => Ok(sent),
+        }
     }
 
-    fn data(&mut self, text: &[u8]) -> Result<Reply> {
+    fn data(&mut self, text: &[u8]) -> Result<String> {
         let ready = self.command("DATA")?;
         if ready.code != 354 {
             return Err(ready.refusal("the message"));
         }
         write_data(self.connection.get_mut(), text).map_err(|error| broken(&error))?;
-        let reply = self.reply()?;
-        if reply.is_positive() { Ok(reply) } else { Err(reply.refusal("the message")) }
+        Reply::read_confirmation(&mut self.connection)
     }
 
     fn command(&mut self, line: &str) -> Result<Reply> {
         self.write(&format!("{line}\r\n"))?;
-        self.reply()
+        Reply::read(&mut self.connection)
     }
 
     fn write(&mut self, text: &str) -> Result<()> {
         let connection = self.connection.get_mut();
         connection.write_all(text.as_bytes()).and_then(|()| connection.flush()).map_err(|error| broken(&error))
-    }
-
-    /// Reads all lines of a reply. Each line but the last has a hyphen after its code, as in `250-`.
-    fn reply(&mut self) -> Result<Reply> {
-        let mut lines = (&mut self.connection).take(MAX_REPLY);
-        let mut text = String::new();
-        loop {
-            let mut line = Vec::new();
-            lines.read_until(b'\n', &mut line).map_err(|error| broken(&error))?;
-            if lines.limit() == 0 {
-                return Err(retry("the mail server's reply is too long"));
-            }
-            if !line.ends_with(b"\n") {
-                return Err(retry("the mail server closed the connection"));
-            }
-            let line = String::from_utf8_lossy(&line);
-            let code = line.get(..3).filter(|code| code.bytes().all(|byte| byte.is_ascii_digit()));
-            let Some(code) = code.and_then(|code| code.parse().ok()) else {
-                let start: String = line.trim_end().chars().take(60).collect();
-                return Err(retry(format!("expected an SMTP reply, but received {start:?}; does the port need /tls?")));
-            };
-            text.push_str(line.get(4..).unwrap_or_default().trim_end());
-            if line.as_bytes()[3] != b'-' {
-                return Ok(Reply { code, text });
-            }
-            text.push('\n');
-        }
     }
 }
 
@@ -164,44 +152,13 @@ fn write_data(connection: impl Write, text: &[u8]) -> io::Result<()> {
     output.flush()
 }
 
-fn broken(error: &io::Error) -> Error {
-    retry(format!("lost the connection to the mail server: {error}"))
-}
-
-struct Reply {
-    code: u16,
-    text: String,
-}
-
-impl Reply {
-    fn is_positive(&self) -> bool {
-        (200..300).contains(&self.code)
-    }
-
-    fn is_temporary(&self) -> bool {
-        (400..500).contains(&self.code)
-    }
-
-    /// Turns any refusal into a retry. Use it for commands that depend on the settings rather than on the message.
-    fn or_retry(self, what: &str) -> Result<Self> {
-        if self.is_positive() { Ok(self) } else { Err(retry(self.about(what))) }
-    }
-
-    /// Converts a refusal of the message itself, which is fatal unless the server calls it temporary.
-    fn refusal(&self, what: &str) -> Error {
-        if self.is_temporary() { retry(self.about(what)) } else { fatal(self.about(what)) }
-    }
-
-    fn about(&self, what: &str) -> String {
-        let text: String = self.text.replace('\n', " ").chars().take(MAX_QUOTED).collect();
-        format!("the mail server rejected {what}: {} {text}", self.code)
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use std::io::BufRead;
     use std::net::{TcpListener, TcpStream};
     use std::thread::JoinHandle;
+
+    use jobq_guest::Error;
 
     use super::*;
 
@@ -249,7 +206,11 @@ mod tests {
         }
     }
 
-    fn outcome(script: &'static [(&str, &str)], recipients: &[&str]) -> Result<Accepted> {
+    fn send<'a>(connection: impl Read + Write, login: Option<&Login>, mail: &Mail<'a>) -> Result<Sent<'a>> {
+        Session::open(connection, login, mail.from)?.send(mail)
+    }
+
+    fn outcome<'a>(script: &'static [(&str, &str)], recipients: &[&'a str]) -> Result<Sent<'a>> {
         send(server(script).0, None, &mail(recipients))
     }
 
@@ -258,7 +219,8 @@ mod tests {
         let (connection, serving) = server(&[(".\r\n", "250 2.0.0 queued as 4F2\r\n")]);
         let login = Login { user: "shop".into(), password: "hunter2".into() };
         let accepted = send(connection, Some(&login), &mail(&["a@example.org", "b@example.org"])).unwrap();
-        assert_eq!(accepted, Accepted { reply: "2.0.0 queued as 4F2".into(), refused: vec![] });
+        assert_eq!(accepted.reply.unwrap(), "2.0.0 queued as 4F2");
+        assert_eq!(accepted.accepted, ["a@example.org", "b@example.org"]);
         assert_eq!(
             serving.join().unwrap(),
             "EHLO example.com\r\nAUTH PLAIN AHNob3AAaHVudGVyMg==\r\nMAIL FROM:<shop@example.com>\r\n\
@@ -275,6 +237,7 @@ mod tests {
             (&[("EHLO", "502 what?\r\n")], "the mail server rejected EHLO: 502 what?"),
             (&[("MAIL", "530 log in first\r\n")], "the mail server rejected the sender: 530 log in first"),
             (&[("RCPT", "450-4.2.1\r\n450 later\r\n")], "the mail server rejected a@example.org: 450 4.2.1 later"),
+            (&[("DATA", "530 log in first\r\n")], "the mail server rejected the message: 530 log in first"),
             (&[("DATA", "451 later\r\n")], "the mail server rejected the message: 451 later"),
             (&[(".\r\n", "452 full\r\n")], "the mail server rejected the message: 452 full"),
             (
@@ -295,6 +258,47 @@ mod tests {
             (&[(".\r\n", "552 too large\r\n")], "the mail server rejected the message: 552 too large"),
         ] {
             assert_eq!(outcome(script, &["a@example.org"]), Err(Error::Fatal(message.into())), "{script:?}");
+        }
+    }
+
+    #[test]
+    fn a_recipient_is_given_up_only_if_the_reply_is_about_its_address() {
+        for (reply, is_final) in [
+            ("550 no such user", true),
+            ("550 5.2.1 mailbox disabled", true),
+            ("550 5.4.1 Recipient address rejected", true),
+            ("552 5.2.2 mailbox full", true),
+            ("554 5.1.1 unknown", true),
+            ("501 5.1.3 Bad recipient address syntax", true),
+            ("530 5.7.0 Authentication required", false),
+            ("530 log in first", false),
+            ("503 log in first", false),
+            ("504 5.5.2 Helo command rejected", false),
+            ("554 5.7.1 Relay access denied", false),
+            ("554 relay access denied", false),
+            ("550 5.7.1 Relaying denied", false),
+            ("553 5.7.1 Sender address rejected: not logged in", false),
+            ("550 5.1.0 Sender address rejected: User unknown", false),
+            ("550 5.1.8 Sender address rejected: Domain not found", false),
+            ("552 5.5.3 too many recipients today", false),
+        ] {
+            let script = vec![("RCPT", &*format!("{reply}\r\n").leak())].leak();
+            let reason = format!("the mail server rejected a@example.org: {reply}");
+            let expected = if is_final { fatal(reason) } else { retry(reason) };
+            assert_eq!(outcome(script, &["a@example.org"]), Err(expected));
+        }
+    }
+
+    /// The server stays connected and silent, so waiting for it would block.
+    #[test]
+    fn nothing_is_awaited_once_the_server_has_accepted_the_message() {
+        for (script, text) in [
+            (&[("QUIT", "2")][..], "fine"),
+            (&[(".\r\n", "250 queued"), ("QUIT", "2")], "queued"),
+            (&[(".\r\n", "250-queued\r\n"), ("QUIT", "2")], "queued"),
+            (&[(".\r\n", "250-queued\r\n250 as 4F2\r\n"), ("QUIT", "")], "queued\nas 4F2"),
+        ] {
+            assert_eq!(outcome(script, &["a@example.org"]).unwrap().reply.unwrap(), text, "{script:?}");
         }
     }
 
