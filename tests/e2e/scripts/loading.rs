@@ -154,3 +154,14 @@ fn a_script_that_needs_webassembly_is_told_the_remedy() {
         assert!(output.code != 0 && output.stderr.contains("replace the code that needs it"), "{output:?}");
     }
 }
+
+#[test]
+fn importing_jobq_names_the_sdk() {
+    let remedy = "Cannot find module 'jobq': import from 'jobq-sdk'";
+    let attempt = run(&format!("import {{ fatal }} from 'jobq'\n{}", returning("typeof fatal")), "{}");
+    assert!(attempt.load_error().contains(remedy), "{attempt:?}");
+
+    let source = "import { createRequire } from 'node:module'\ncreateRequire(import.meta.url)('jobq')\n";
+    let attempt = run(&format!("{source}{}", returning("1")), "{}");
+    assert!(attempt.load_error().contains(remedy), "{attempt:?}");
+}

@@ -9,9 +9,6 @@ import NODE_EXPORTS from './exports.json'
 import { process } from './process.js'
 import { placeholder, unavailable } from './unavailable.js'
 
-/** The second is the name in 0.2.0, whose databases may hold deployed scripts. */
-const SDK_NAMES = ['jobq-sdk', 'jobq']
-
 /** Libraries test for the members of these modules and have fallbacks, which a placeholder would disable. */
 const FEATURE_TESTED = ['buffer', 'console', 'constants', 'events', 'process']
 
@@ -76,7 +73,7 @@ function addPlaceholders(name, exports) {
 /** Returns the name under which QuickJS knows an imported module. */
 export function resolveImport(specifier) {
   const name = withoutPrefix(specifier)
-  if (SDK_NAMES.includes(specifier)) return 'jobq-sdk'
+  if (specifier === 'jobq-sdk') return specifier
   if (available.has(name)) return `node:${name}`
   const message = nodeModule.isBuiltin(name) ? unavailable(name) : notFound(specifier)
   throw Object.assign(new Error(message), { code: 'ERR_MODULE_NOT_FOUND', specifier })
@@ -84,7 +81,7 @@ export function resolveImport(specifier) {
 
 /** Unlike `import`, this accepts the modules that the engine lacks, because a library may never use them. */
 function requireModule(specifier) {
-  if (SDK_NAMES.includes(specifier)) return sdk
+  if (specifier === 'jobq-sdk') return sdk
   const name = withoutPrefix(specifier)
   if (!nodeModule.isBuiltin(name)) throw Object.assign(new Error(notFound(specifier)), { code: 'MODULE_NOT_FOUND' })
   if (!modules.has(name)) modules.set(name, addPlaceholders(name, {}))
@@ -97,7 +94,12 @@ requireModule.resolve = (specifier) => {
   return specifier
 }
 
-const notFound = (specifier) =>
-  `Cannot find module '${specifier}': it is not available in the sandbox, where a script can import only 'jobq-sdk' ` +
-  "and Node's modules. To use JavaScript packages or other files, import them by a literal name, and bundle the " +
-  'handler with `jobq plugin build`'
+function notFound(specifier) {
+  // That is the SDK's name in Python, and bundling wouldn't help.
+  if (specifier === 'jobq') return "Cannot find module 'jobq': import from 'jobq-sdk'"
+  return (
+    `Cannot find module '${specifier}': it is not available in the sandbox, where a script can import only 'jobq-sdk' ` +
+    "and Node's modules. To use JavaScript packages or other files, import them by a literal name, and bundle the " +
+    'handler with `jobq plugin build`'
+  )
+}
