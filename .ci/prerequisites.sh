@@ -56,6 +56,7 @@ install_test_tools() {
     apt_install --no-install-recommends postgresql pgbouncer
   fi
   compgen -G '/usr/lib/*/faketime' >/dev/null || apt_install libfaketime
+  command -v bindfs >/dev/null || apt_install bindfs
   command -v sqlite3 >/dev/null || apt_install sqlite3
   command -v openssl >/dev/null || apt_install openssl
   command -v ps >/dev/null || apt_install procps

@@ -10,20 +10,29 @@ use crate::scripts::compile_engine;
 
 /// Restores a saved queue. On PostgreSQL, each `test` gets a schema of its own.
 fn restore(release: &str, test: &str) -> TestProject {
-    let fixtures = repository().join("tests/support/upgrade").join(release);
-    let saved_schema = format!("release_{}", release.replace(['.', '-'], "_"));
-    let schema = format!("{saved_schema}_{test}");
+    let schema = format!("{}_{test}", saved_schema(release));
     let server = (Backend::current() == Backend::Postgres).then(|| Server { url: postgres::url().to_owned(), schema });
+    restore_at(server, release)
+}
+
+fn saved_schema(release: &str) -> String {
+    format!("release_{}", release.replace(['.', '-'], "_"))
+}
+
+fn restore_at(server: Option<Server>, release: &str) -> TestProject {
+    let fixtures = repository().join("tests/support/upgrade").join(release);
     let project = TestProject::at(server, &fs::read_to_string(fixtures.join("jobq.toml")).unwrap());
     project.plugin("steps", "steps");
     fs::create_dir(project.path("effects")).unwrap();
     if let Some(Server { url, schema }) = &project.server {
         project.execute(&format!("DROP SCHEMA {schema} CASCADE"));
         let dump = fs::read_to_string(fixtures.join("postgres.sql")).unwrap();
-        run_script(&project, url, &dump.replace(&saved_schema, schema));
+        run_script(&project, url, &dump.replace(&saved_schema(release), schema));
     } else {
         fs::copy(fixtures.join("sqlite.db"), project.path("jobq.db")).unwrap();
     }
+    // The report of the killed daemon must not look recent, whatever this machine's clock says.
+    project.execute(&format!("UPDATE jobs__daemons SET seen_at = {}", project.instant(0)));
     project
 }
 
@@ -44,10 +53,8 @@ fn run(project: &TestProject, args: &[&str]) -> String {
 #[gate_test]
 fn the_jobs_of_schema_1_finish() {
     // This format is older than the support for PostgreSQL.
-    let fixtures = repository().join("tests/support/upgrade/schema-1");
-    let project = TestProject::at(None, &fs::read_to_string(fixtures.join("jobq.toml")).unwrap());
-    fs::copy(fixtures.join("sqlite.db"), project.path("jobq.db")).unwrap();
-    project.plugin("answers", "answers").plugin("sleep", "sleep");
+    let project = restore_at(None, "schema-1");
+    project.plugin("answers", "answers").plugin("sleep", "sleep").plugin("once", "sleep");
     run(&project, &["migrate"]);
     let id = |key: &str| {
         let query = "SELECT id FROM jobs WHERE unique_key = ?1";
@@ -126,8 +133,7 @@ fn a_deployment_of_0_4_0_keeps_its_secret_its_schedule_and_its_waiting_job() {
 
 #[test]
 fn a_backup_leaves_an_older_queue_as_it_is() {
-    let project = TestProject::at(None, "");
-    fs::copy(repository().join("tests/support/upgrade/schema-1/sqlite.db"), project.path("jobq.db")).unwrap();
+    let project = restore_at(None, "schema-1");
     run(&project, &["backup", "copy.db"]);
     for file in ["jobq.db", "copy.db"] {
         let connection = rusqlite::Connection::open(project.path(file)).unwrap();
@@ -137,8 +143,7 @@ fn a_backup_leaves_an_older_queue_as_it_is() {
 
 #[gate_test]
 fn a_migration_that_is_killed_can_be_run_again() {
-    let project = TestProject::at(None, "");
-    fs::copy(repository().join("tests/support/upgrade/schema-1/sqlite.db"), project.path("jobq.db")).unwrap();
+    let project = restore_at(None, "schema-1");
     // The first migration updates the job that is due later. The trigger writes more than SQLite's cache holds, so that
     // uncommitted pages reach the log, and then never ends.
     project.execute(
