@@ -206,6 +206,10 @@ async fn a_url_gives_both_the_same_session_except_where_jobq_is_stricter() {
         }
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
+
+    // `psql` can't be compared here, because it sets this option itself.
+    let ([_, named], errors) = servers.sessions("jobq@{tcp}/postgres?fallback_application_name=shop", "").await;
+    assert_eq!(named, "jobq tls shop", "{errors}");
 }
 
 #[gate_test]

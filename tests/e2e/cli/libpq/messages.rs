@@ -4,7 +4,7 @@ use jobq_harness::{eventually, postgres};
 
 use crate::project::{CommandOutput, Server, TestProject};
 
-#[test]
+#[gate_test]
 fn a_refusal_by_the_pooler_is_reported_as_one() {
     let server = postgres::Server::start();
     let url = server.pool_with("scram-sha-256");
