@@ -16,7 +16,7 @@ fn project(name: &str, settings: &str) -> TestProject {
     project
 }
 
-#[test]
+#[gate_test]
 fn a_workflow_of_0_4_0_replays_its_steps() {
     let settings = "[jobs.workflow]\nplugin = 'sdk.wasm'\nenqueue = ['outcome']\n[jobs.outcome]\nplugin = 'sdk.wasm'";
     let project = project("sdk", settings);
@@ -32,7 +32,7 @@ fn a_workflow_of_0_4_0_replays_its_steps() {
     assert_eq!(project.jobq(&["list", "-q", "--type", "outcome"]).stdout.lines().count(), 1);
 }
 
-#[test]
+#[gate_test]
 fn an_instance_of_0_4_0_is_reused() {
     let project = project("sdk", "[worker]\nconcurrency = 1\n[jobs.count]\nplugin = 'sdk.wasm'\nreuse = true");
     let _daemon = project.daemon();
@@ -42,7 +42,7 @@ fn an_instance_of_0_4_0_is_reused() {
     }
 }
 
-#[test]
+#[gate_test]
 fn an_async_handler_of_0_4_0_sends_its_request_once() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());

@@ -28,7 +28,7 @@ fn failed(message: &str, after: Option<Duration>) -> GuestOutcome {
     GuestOutcome::Failed { message: message.into(), after }
 }
 
-#[test]
+#[gate_test]
 async fn every_return_value_still_has_its_meaning() {
     for (payload, expected) in [
         ("\"done\"", GuestOutcome::Completed("\"done\"".into())),
@@ -41,7 +41,7 @@ async fn every_return_value_still_has_its_meaning() {
     }
 }
 
-#[test]
+#[gate_test]
 async fn the_context_the_log_and_follow_ups_still_work() {
     let mut run = sdk("context", "null").timeout(Duration::from_secs(777)).memory(64 << 20);
     run.limits.fuel = Some(5_000_000_000);
@@ -67,7 +67,7 @@ async fn the_context_the_log_and_follow_ups_still_work() {
     assert_eq!(*run.follow_ups.0.lock().expect("not poisoned"), [next]);
 }
 
-#[test]
+#[gate_test]
 async fn requests_are_still_sent_only_with_a_grant() {
     let server = Server::serving(|head, body| {
         let first = header(head, "x-first").unwrap_or("no header");
@@ -85,7 +85,7 @@ async fn requests_are_still_sent_only_with_a_grant() {
     assert_eq!(granted.alone().await.outcome, GuestOutcome::Completed(reported.into()));
 }
 
-#[test]
+#[gate_test]
 async fn a_connection_is_still_upgraded_and_its_server_verified() {
     let acceptor = acceptor(&issuer("a stranger"), "127.0.0.1", false, &[]);
     let server = Server::doing(move |stream, _| {
