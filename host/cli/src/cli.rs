@@ -184,11 +184,11 @@ pub struct Embedded {
 pub fn main(embedded: Embedded) -> ExitCode {
     let first_argument = std::env::args_os().nth(1).unwrap_or_default();
     if first_argument == compiler::COMMAND {
-        engine::locate(embedded.python_engine, &Variables::of_process());
+        engine::locate(embedded.python_engine, std::env::var_os(engine::ENGINE_VARIABLE));
         return compiler::run(embedded.precompiled);
     }
     if first_argument == compiler::PRECOMPILE_COMMAND {
-        engine::locate(embedded.python_engine, &Variables::of_process());
+        engine::locate(embedded.python_engine, std::env::var_os(engine::ENGINE_VARIABLE));
         return compiler::precompile_engines();
     }
 
@@ -216,7 +216,8 @@ pub fn main(embedded: Embedded) -> ExitCode {
         if let Some(error) = variables.unreadable() {
             tracing::warn!("{error}; continuing without them, as with `--env-file=`");
         }
-        engine::locate(embedded.python_engine, &variables)?;
+        let named = variables.get(engine::ENGINE_VARIABLE).map_err(|error| Failure::usage(error.to_string()))?;
+        engine::locate(embedded.python_engine, named);
         dispatch(cli.command, &context, listening)
     });
     let code = ran.unwrap_or_else(|error| exit::report(&error));

@@ -1,6 +1,6 @@
 //! `jobq engine`: builds the Python engine, which only the release packages contain.
 
-use jobq_config::Variables;
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::{env, io};
 
@@ -12,7 +12,7 @@ use crate::exit::{Code, Failure};
 use crate::print::output;
 
 /// The variable that names a file to use as the Python engine.
-const ENGINE_VARIABLE: &str = "JOBQ_PYTHON_ENGINE";
+pub(crate) const ENGINE_VARIABLE: &str = "JOBQ_PYTHON_ENGINE";
 
 /// The embedded paths that the engine is built from, and a hash of their files. `build.rs` defines both.
 const SOURCES: &str = env!("JOBQ_ENGINE_SOURCES");
@@ -51,8 +51,8 @@ pub(crate) fn run(command: &Command) -> anyhow::Result<Code> {
 }
 
 /// Tells the sandbox where the Python engine is. `embedded` is the one in the executable, compressed with Brotli.
-pub(crate) fn locate(embedded: Option<&'static [u8]>, variables: &Variables) -> Result<(), Failure> {
-    let named = variables.get(ENGINE_VARIABLE).map_err(|error| Failure::usage(error.to_string()))?;
+/// `named` is the value of [`ENGINE_VARIABLE`].
+pub(crate) fn locate(embedded: Option<&'static [u8]>, named: Option<OsString>) {
     if let Some(path) = named.filter(|path| !path.is_empty()) {
         Language::set_python_engine(EngineSource::File(path.into()));
     } else if let Some(engine) = embedded {
@@ -60,7 +60,6 @@ pub(crate) fn locate(embedded: Option<&'static [u8]>, variables: &Variables) -> 
     } else if let Ok(path) = cached_engine() {
         Language::set_python_engine(EngineSource::File(path));
     }
-    Ok(())
 }
 
 /// Returns where the engine for this version of jobq is, once it has been built.
