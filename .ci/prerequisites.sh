@@ -57,6 +57,10 @@ install_test_tools() {
   fi
   compgen -G '/usr/lib/*/faketime' >/dev/null || apt_install libfaketime
   command -v bindfs >/dev/null || apt_install bindfs
+  command -v curl >/dev/null || apt_install curl
+  command -v tinyproxy >/dev/null || apt_install tinyproxy-bin
+  command -v microsocks >/dev/null || apt_install microsocks
+  PATH=$PATH:/usr/sbin command -v nginx >/dev/null || apt_install nginx-light
   command -v sqlite3 >/dev/null || apt_install sqlite3
   command -v openssl >/dev/null || apt_install openssl
   command -v ps >/dev/null || apt_install procps

@@ -1,6 +1,6 @@
 //! `/openapi.json` names every route, and real answers match it.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::client::Served;
 
