@@ -22,6 +22,7 @@ impl Settings {
         let mut settings = Self(BTreeMap::new());
         for &(option, name, _) in OPTIONS {
             if let Some(name) = name
+                && url.options.iter().all(|(given, _)| given != option)
                 && let Some(value) = variable(name)
             {
                 settings.set(option, name, &value);
