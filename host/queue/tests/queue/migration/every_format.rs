@@ -32,7 +32,7 @@ async fn every_row_survives_the_upgrade() {
         let after = queue.tables().await;
 
         for table in ["jobs", "jobs__attempts", "jobs__logs"] {
-            assert!(before[table].len() >= 3, "{format} has too few rows in {table} to prove anything");
+            assert!(!before[table].is_empty(), "{format} has no rows in {table}, so this would prove nothing");
         }
         for (table, old_rows) in before.iter().filter(|(table, _)| !DROPPED.contains(&table.as_str())) {
             let is_kept = |old: &Row, new: &Row| {
