@@ -62,11 +62,11 @@ fn the_jobs_of_schema_1_finish() {
     };
     assert!(run(&project, &["logs", &id("completed")]).contains("a line on stdout"));
 
+    run(&project, &["retry", &id("failed"), &id("cancelled")]);
     let _daemon = project.daemon();
     // Both were running. The format stored no rules, so the settings of their types decide.
     project.await_status(&id("running"), "failed");
     project.await_status(&id("once"), "dead");
-    run(&project, &["retry", &id("failed"), &id("cancelled")]);
     for key in ["pending", "failed", "cancelled"] {
         project.await_status(&id(key), "completed");
     }
@@ -83,12 +83,13 @@ fn the_jobs_and_the_pushed_plugin_of_schema_16_finish() {
     assert_eq!(project.enqueue("work", "[]", &["--key", "later"]), id("future"));
     assert!(run(&project, &["logs", &id("completed")]).contains("a line on stdout"));
 
+    run(&project, &["retry", &id("failed")]);
     let daemon = project.daemon();
     assert_eq!(project.await_status(&id("deployed"), "completed")["result"], r#""pushed""#);
     project.await_status(&id("running"), "failed");
     assert_eq!(["blocked", "orphan"].map(|case| project.show(&id(case))["status"].clone()), ["pending", "cancelled"]);
     run(&project, &["resume", "held"]);
-    run(&project, &["retry", &id("running"), &id("failed"), &id("held")]);
+    run(&project, &["retry", &id("running"), &id("held")]);
     for case in ["running", "failed", "paused", "blocked", "held", "orphan"] {
         project.await_status(&id(case), "completed");
     }
