@@ -69,7 +69,11 @@ fn a_wait_notes_a_newer_file_even_before_the_daemon_has_noticed_it() {
     project.await_plugin("a", "serving");
     assert!(!project.jobq(&["enqueue", "a", "--wait=5m"]).stderr.contains("note"));
 
+    // A daemon that was frozen during a write would keep the database locked.
+    let lock = project.sql();
+    lock.execute_batch("BEGIN IMMEDIATE").unwrap();
     daemon.signal("STOP");
+    lock.execute_batch("ROLLBACK").unwrap();
     project.plugin("a", "version_two");
     project.assert_exit(&["enqueue", "a", "--wait=1ms"], 124, "because `a.wasm` is still loading");
 }
