@@ -57,6 +57,9 @@ async fn no_statement_reads_the_rows_that_cannot_run() {
     // Autovacuum could run at any time, and would change the plans and page counts that this test checks.
     admin.batch_execute("ALTER SYSTEM SET autovacuum = off").await.unwrap();
     admin.batch_execute("SELECT pg_reload_conf()").await.unwrap();
+    // So could the store's own upkeep, which counts the new rows. It is skipped while another session has this lock.
+    let lock = format!("SELECT pg_advisory_lock(1785684595, hashtext('{}.jobs'))", options.schema);
+    admin.batch_execute(&lock).await.unwrap();
     let url = format!("{}?options={}", server.url(), encode(EXPLAIN));
     options.url = PostgresUrl::parse(&url).unwrap();
     let store = PostgresStore::open(options.clone(), OpenMode::Create).unwrap();
@@ -175,7 +178,10 @@ async fn replace_holders_in_every_state(store: &PostgresStore) {
 
     let on_duplicate = OnDuplicate::Replace { max_wait: None };
     let replacing = |key| NewJob { on_duplicate, after: child_of(&parent.id).after, ..with_key(key) };
-    store.enqueue(WriteContext::local(), keys.iter().map(replacing).collect()).await.unwrap();
+    // One at a time, because each dependency takes a third of `MAX_PAGES`.
+    for key in &keys {
+        store.enqueue(WriteContext::local(), vec![replacing(key)]).await.unwrap();
+    }
     store.claim(claim("debounced", 9)).await.unwrap();
 }
 
