@@ -1,10 +1,14 @@
 //! What holds for the upgrade from each released format.
 
+use std::sync::Arc;
+
 use jobq_harness::Backend;
-use jobq_queue::{Filter, LogCursor, OpenMode, WriteContext};
+use jobq_queue::{
+    Backoff, Filter, LogCursor, OpenMode, Outcome, OutcomePolicy, RetryPolicy, Status, TypeRules, WriteContext,
+};
 
 use super::{FORMATS, OldQueue, Row};
-use crate::store::job;
+use crate::store::{DAY, EXPIRED, HOUR, job};
 
 /// The tables that a migration drops. `jobs__plugin_files` becomes deployments, and `jobs__spent` was bookkeeping.
 const DROPPED: [&str; 2] = ["jobs__plugin_files", "jobs__spent"];
@@ -83,8 +87,24 @@ async fn the_store_reads_everything_that_was_saved() {
             let deployment = store.deployments(version.job_type).await.unwrap().remove(0);
             assert_eq!(jobq_queue::Digest::of(&code), deployment.spec.code_digest, "{format}");
         }
-        store.activity(std::time::Duration::from_secs(3600)).await.unwrap();
+        store.activity(HOUR).await.unwrap();
     }
+}
+
+#[test]
+async fn an_attempt_that_stored_no_rules_keeps_the_first_that_it_is_given() {
+    let queue = OldQueue::restore("0.1.0").await;
+    let store = queue.upgrade().unwrap();
+    let after_a_day = OutcomePolicy { max_attempts: None, backoff: Some(Backoff { base: DAY, max: DAY, jitter: 0.0 }) };
+    let retry = RetryPolicy { by_outcome: [(Outcome::Lost, after_a_day)].into(), ..RetryPolicy::default() };
+    for rules in [TypeRules { retry, ..TypeRules::default() }, TypeRules::default()] {
+        store.adopt_attempts(HOUR, Arc::new(move |_| rules.clone())).await.unwrap();
+    }
+
+    let start = store.now();
+    let rescued = store.rescue(EXPIRED, 9).await.unwrap().remove(0);
+    let job = store.find(&rescued.id).await.unwrap().unwrap();
+    assert!(job.status == Status::Failed && job.scheduled_at >= start.after(DAY), "{job:?}");
 }
 
 #[test]
