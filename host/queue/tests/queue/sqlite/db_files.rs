@@ -198,6 +198,8 @@ async fn a_value_that_a_table_of_the_queue_cannot_hold_is_a_fatal_error() {
         INSERT INTO jobs (id, type, payload, attempts) VALUES ('bad', 'work', '1', 'many')";
     file.external().execute_batch(insert).unwrap();
     replace_in_schema("/* lax */)", ") STRICT");
+    // The check for damage must not depend on the application's schema.
+    file.add_unresolvable_objects();
 
     let store = file.store();
     store.find(&Id::stored("bad")).await.unwrap_err();
