@@ -28,6 +28,8 @@ pub mod suggest;
 
 use std::path::Path;
 
+pub use jobq_text::TextFile;
+
 pub use self::check::{check, check_valid_parts};
 pub use self::exposure::Exposure;
 pub use self::keys::ceiling::CEILING_KEYS;
@@ -43,7 +45,6 @@ pub use self::schema::{keys, schema};
 pub use self::settings::{Queue, Settings};
 pub use self::source::environment::{Environment, Needs};
 pub use self::source::location::Location;
-pub use self::source::text_file::TextFile;
 pub use self::source::user_dirs::UserDirs;
 pub use self::source::variables::is_variable;
 pub use self::source::variables::{EnvFile, EnvFileError, ExpansionBudget, VariableError, Variables};

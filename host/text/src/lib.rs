@@ -10,12 +10,23 @@ use rustix::fs::OFlags;
 
 const MIB: usize = 1 << 20;
 
+/// A system's whole bundle of certificate authorities has about 200 kB.
+const MAX_PEM_BYTES: usize = 4 * MIB;
+
+/// Reads a file of certificates or keys. The comments between them may be in any encoding.
+///
+/// # Errors
+///
+/// Fails like [`TextFile::read`].
+pub fn read_pem(path: &Path) -> io::Result<String> {
+    TextFile::read(path, MAX_PEM_BYTES).map(TextFile::into_lossy_text)
+}
+
 /// The content of a file in UTF-8, or in UTF-16 with a byte order mark.
 #[derive(Clone, PartialEq, Eq)]
 pub struct TextFile {
-    /// The text without its byte order mark, and with U+FFFD in place of invalid bytes.
-    pub(crate) lossy: String,
-    pub(crate) has_invalid_bytes: bool,
+    lossy: String,
+    has_invalid_bytes: bool,
     is_utf16: bool,
 }
 
@@ -60,7 +71,17 @@ impl TextFile {
         self.is_utf16
     }
 
-    /// Returns the text, with U+FFFD in place of invalid bytes.
+    /// Returns whether some bytes couldn't be decoded.
+    pub const fn has_invalid_bytes(&self) -> bool {
+        self.has_invalid_bytes
+    }
+
+    /// Returns the text without its byte order mark, and with U+FFFD in place of invalid bytes.
+    pub fn lossy_text(&self) -> &str {
+        &self.lossy
+    }
+
+    /// Like [`lossy_text`](Self::lossy_text), but takes the text.
     pub fn into_lossy_text(self) -> String {
         self.lossy
     }
@@ -76,9 +97,9 @@ impl TextFile {
         Err(io::Error::new(ErrorKind::InvalidData, format!("line {line} is not UTF-8 text; save the file as UTF-8")))
     }
 
-    /// Returns the offset in `lossy` of the first invalid byte or NUL. No format that jobq reads allows a NUL, and they
-    /// are what UTF-16 without a byte order mark decodes to.
-    pub(crate) fn first_invalid(&self) -> Option<usize> {
+    /// Returns the offset in the lossy text of the first invalid byte or NUL. No format that jobq reads allows a NUL,
+    /// and they are what UTF-16 without a byte order mark decodes to.
+    pub fn first_invalid(&self) -> Option<usize> {
         if self.has_invalid_bytes {
             self.lossy.find(['\0', char::REPLACEMENT_CHARACTER])
         } else {

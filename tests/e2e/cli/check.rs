@@ -193,9 +193,11 @@ fn the_certificate_of_the_http_interface_is_checked() {
     };
     let (good, key) = make(4000);
     let (expired, its_key) = make(2020);
+    let huge = "\n".repeat(4 << 20) + &good;
     for (cert, key, expected) in [
         (None, None, "cert.pem` does not exist"),
         (Some(&good), None, "key.pem` does not exist"),
+        (Some(&huge), Some(&key), "larger than 4 MiB"),
         (Some(&key), Some(&key), "cert.pem` contains no certificate"),
         (Some(&good), Some(&good), "key.pem` contains no private key"),
         (Some(&good), Some(&its_key), "is not the private key for the certificate"),
@@ -209,8 +211,11 @@ fn the_certificate_of_the_http_interface_is_checked() {
         let words = captured.replace('\n', " ");
         assert!(code == Some(5) && words.contains(expected) && words.contains("jobq.toml:2"), "{expected}: {captured}");
     }
-    std::fs::write(project.path("cert.pem"), &good).unwrap();
-    std::fs::write(project.path("key.pem"), &key).unwrap();
+    // As Windows PowerShell saves them: with CRLF, in UTF-16 or in UTF-8 with a byte order mark.
+    let [good, key] = [good, key].map(|text| format!("\u{feff}{}", text.replace('\n', "\r\n")));
+    let utf16: Vec<u8> = good.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    std::fs::write(project.path("cert.pem"), utf16).unwrap();
+    std::fs::write(project.path("key.pem"), key).unwrap();
     assert_eq!(check().0, Some(0));
 }
 

@@ -15,12 +15,12 @@ use jobq_queue::TypePattern;
 use jobq_sandbox::{HttpGrant, MAX_SECRET_LEN, MIN_SECRET_LEN, SecretHeader};
 use serde_json::{Value as Json, json};
 
+use crate::TextFile;
 use crate::kind;
 use crate::kind::Kind;
 use crate::problem::{Findings, Problem, Scope, shown};
 use crate::setting::Setting;
 use crate::source::span::Span;
-use crate::source::text_file::TextFile;
 use crate::source::tree::{Entry, Shape, Value};
 
 /// The maximum size of a secret's file, in bytes: the longest secret in UTF-16, with a byte order mark and a line ending.

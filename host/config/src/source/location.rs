@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::span::{Origin, Source, Span};
-use super::text_file::TextFile;
+use crate::TextFile;
 use crate::problem::Problem;
 
 /// The file that is read if none is named.
@@ -83,8 +83,10 @@ pub(crate) struct Text {
 
 impl Text {
     fn new(path: &Path, file: TextFile) -> Result<Self, Problem> {
-        let Some(invalid) = file.first_invalid() else { return Ok(Self { path: path.to_owned(), text: file.lossy }) };
-        let shown = file.lossy.replace('\0', "\u{fffd}");
+        let Some(invalid) = file.first_invalid() else {
+            return Ok(Self { path: path.to_owned(), text: file.into_lossy_text() });
+        };
+        let shown = file.lossy_text().replace('\0', "\u{fffd}");
         let source = Source::new(Origin::File, &path.display().to_string(), shown);
         let span = Span::new(&source, invalid..invalid + 1);
         Err(Problem::new("the file is not UTF-8")

@@ -4,7 +4,6 @@ pub(crate) mod env_syntax;
 pub(crate) mod environment;
 pub(crate) mod location;
 pub(crate) mod span;
-pub(crate) mod text_file;
 pub(crate) mod tree;
 pub(crate) mod user_dirs;
 pub(crate) mod variables;

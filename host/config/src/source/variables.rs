@@ -13,7 +13,7 @@ use std::{fmt, io};
 use thiserror::Error;
 
 use super::env_syntax::{self, Content, Flaw};
-use super::text_file::TextFile;
+use crate::TextFile;
 
 /// The most bytes that references may insert into one value. Without a limit, a few references to references could
 /// exhaust memory.
@@ -267,8 +267,8 @@ impl Variables {
     }
 
     fn add_lines(&mut self, file: &TextFile, path: &Path) -> io::Result<()> {
-        let line_ending = if file.lossy.contains('\n') { "\r\n" } else { "\r" };
-        let text = file.lossy.replace(line_ending, "\n");
+        let line_ending = if file.lossy_text().contains('\n') { "\r\n" } else { "\r" };
+        let text = file.lossy_text().replace(line_ending, "\n");
         let statements = env_syntax::parse(&text);
         let has_values = statements.iter().any(|it| matches!(it.content, Content::Literal(_) | Content::Template(_)));
         if !has_values && text.contains('\0') {
@@ -287,7 +287,7 @@ impl Variables {
                 Content::Flawed(flaw) if !flaw.replaces_value() && self.of_file.contains_key(name) => continue,
                 Content::Flawed(flaw) => Err(error(&flaw)),
                 Content::Literal(value) | Content::Template(value)
-                    if file.has_invalid_bytes && value.contains(char::REPLACEMENT_CHARACTER) =>
+                    if file.has_invalid_bytes() && value.contains(char::REPLACEMENT_CHARACTER) =>
                 {
                     Err(error(&Flaw::NotText))
                 }

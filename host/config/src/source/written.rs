@@ -2,9 +2,9 @@
 
 use super::location::Location;
 use super::span::{Origin, Source, Span};
-use super::text_file::TextFile;
 use super::tree;
 use super::tree::Table;
+use crate::TextFile;
 use crate::problem::Problem;
 use crate::settings::Settings;
 

@@ -25,7 +25,7 @@ use super::variables::Variables;
 
 /// Returns an exporter that sends spans to `collector`, on the current tokio runtime.
 pub(super) fn exporter(collector: Collector, variables: &Variables) -> Result<SpanExporter, OtlpError> {
-    let Collector { url, headers, is_gzipped, timeout } = collector;
+    let Collector { url, protocol, headers, is_gzipped, timeout } = collector;
     let connector = HttpsConnectorBuilder::new().with_tls_config(tls::config(&url, variables)?);
     let client = OnRuntime {
         client: HyperClient::new(connector.https_or_http().enable_http1().build(), timeout, None),
@@ -35,7 +35,8 @@ pub(super) fn exporter(collector: Collector, variables: &Variables) -> Result<Sp
         shown_url: redact(&url[..Position::AfterPath]),
         is_failing: AtomicBool::new(false),
     };
-    let builder = SpanExporter::builder().with_http().with_http_client(client).with_endpoint(url).with_timeout(timeout);
+    let builder = SpanExporter::builder().with_http().with_http_client(client);
+    let builder = builder.with_endpoint(url).with_protocol(protocol).with_timeout(timeout);
     builder.build().map_err(|error| OtlpError::Exporter(redact(&error.to_string())))
 }
 

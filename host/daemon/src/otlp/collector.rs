@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use hyper::HeaderMap;
 use hyper::header::{HeaderName, HeaderValue};
+use opentelemetry_otlp::Protocol;
 use url::Url;
 
 use super::error::OtlpError;
@@ -19,6 +20,7 @@ const DEFAULT_PROCESSOR_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) struct Collector {
     /// Where to post spans. It has no user or password.
     pub(super) url: Url,
+    pub(super) protocol: Protocol,
     pub(super) headers: HeaderMap,
     pub(super) is_gzipped: bool,
     pub(super) timeout: Duration,
@@ -30,21 +32,15 @@ enum Exporter {
     None,
 }
 
-#[derive(Clone, Copy)]
-enum Protocol {
-    Protobuf,
-    Json,
-    Grpc,
-}
-
 impl Collector {
     /// Returns `None` if the variables don't ask for spans.
     pub(super) fn read(variables: &Variables) -> Result<Option<Self>, OtlpError> {
         let Some(endpoint) = endpoint(variables) else { return Ok(None) };
-        check_protocol(variables)?;
+        let protocol = protocol(variables)?;
         let compression = ["OTEL_EXPORTER_OTLP_TRACES_COMPRESSION", "OTEL_EXPORTER_OTLP_COMPRESSION"];
         Ok(Some(Self {
             url: url(endpoint).ok_or(OtlpError::Endpoint(endpoint.name))?,
+            protocol,
             headers: headers(variables)?,
             is_gzipped: variables.choice(&compression, &[("gzip", true), ("none", false)]).unwrap_or(false),
             timeout: timeout(variables),
@@ -72,19 +68,15 @@ fn endpoint(variables: &Variables) -> Option<Variable<'_>> {
     }
 }
 
-fn check_protocol(variables: &Variables) -> Result<(), OtlpError> {
-    let protocols = [("http/protobuf", Protocol::Protobuf), ("http/json", Protocol::Json), ("grpc", Protocol::Grpc)];
+fn protocol(variables: &Variables) -> Result<Protocol, OtlpError> {
+    let protocols =
+        [("http/protobuf", Some(Protocol::HttpBinary)), ("http/json", Some(Protocol::HttpJson)), ("grpc", None)];
     for name in ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_EXPORTER_OTLP_PROTOCOL"] {
-        match variables.choice(&[name], &protocols) {
-            None => continue,
-            Some(Protocol::Protobuf) => {}
-            // Unlike gRPC, it shares its URL with `http/protobuf`.
-            Some(Protocol::Json) => tracing::warn!("{name} asks for http/json, but jobq sends only http/protobuf"),
-            Some(Protocol::Grpc) => return Err(OtlpError::Grpc(name)),
+        if let Some(chosen) = variables.choice(&[name], &protocols) {
+            return chosen.ok_or(OtlpError::Grpc(name));
         }
-        break;
     }
-    Ok(())
+    Ok(Protocol::HttpBinary)
 }
 
 /// Returns `None` if the endpoint isn't an HTTP or HTTPS URL.

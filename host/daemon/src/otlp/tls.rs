@@ -1,10 +1,11 @@
 //! Which authorities vouch for the collector, and the certificate that jobq shows to it.
 
 use std::fmt::Display;
+use std::path::Path;
 
 use hyper_rustls::ConfigBuilderExt;
 use tokio_rustls::rustls::crypto::ring;
-use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
+use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 use url::Url;
@@ -16,6 +17,9 @@ const AUTHORITIES: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_CERTIFICATE", "OTEL_E
 const CLIENT_CERTIFICATE: [&str; 2] =
     ["OTEL_EXPORTER_OTLP_TRACES_CLIENT_CERTIFICATE", "OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE"];
 const CLIENT_KEY: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_CLIENT_KEY", "OTEL_EXPORTER_OTLP_CLIENT_KEY"];
+
+/// Stands in for the messages of the parser, which can quote a key.
+const OTHER_CONTENTS: &str = "it has other contents";
 
 /// Returns the TLS settings for the collector at `url`. For plain HTTP, it reads no file.
 #[expect(deprecated, reason = "ring lacks post-quantum key exchange; see docs/reference/security.md")]
@@ -44,7 +48,8 @@ pub(super) fn config(url: &Url, variables: &Variables) -> Result<ClientConfig, O
         (None, Some(given)) => Err(OtlpError::Incomplete { given: given.name, missing: CLIENT_CERTIFICATE[1] }),
         (Some(certificate), Some(key)) => {
             let expected = "the private key of the client certificate";
-            let private = PrivateKeyDer::from_pem_file(key.value).map_err(|error| unreadable(key, error, expected))?;
+            let private = PrivateKeyDer::from_pem_slice(read(key, expected)?.as_bytes());
+            let private = private.map_err(|_| unusable(key, OTHER_CONTENTS, expected))?;
             let config = builder.with_client_auth_cert(certificates(certificate)?, private);
             config.map_err(|error| unusable(key, error, expected))
         }
@@ -60,19 +65,15 @@ fn roots(file: Variable<'_>) -> Result<RootCertStore, OtlpError> {
 }
 
 fn certificates(file: Variable<'_>) -> Result<Vec<CertificateDer<'static>>, OtlpError> {
-    match CertificateDer::pem_file_iter(file.value).and_then(Iterator::collect::<Result<Vec<_>, _>>) {
-        Ok(certificates) if certificates.is_empty() => Err(unreadable(file, pem::Error::NoItemsFound, "certificates")),
-        Ok(certificates) => Ok(certificates),
-        Err(error) => Err(unreadable(file, error, "certificates")),
+    let expected = "certificates";
+    match CertificateDer::pem_slice_iter(read(file, expected)?.as_bytes()).collect::<Result<Vec<_>, _>>() {
+        Ok(certificates) if !certificates.is_empty() => Ok(certificates),
+        _ => Err(unusable(file, OTHER_CONTENTS, expected)),
     }
 }
 
-fn unreadable(file: Variable<'_>, error: pem::Error, expected: &'static str) -> OtlpError {
-    match error {
-        pem::Error::Io(error) => unusable(file, error, expected),
-        // The parser's other messages can quote a key.
-        _ => unusable(file, "it has other contents", expected),
-    }
+fn read(file: Variable<'_>, expected: &'static str) -> Result<String, OtlpError> {
+    jobq_text::read_pem(Path::new(file.value)).map_err(|error| unusable(file, error, expected))
 }
 
 fn unusable(file: Variable<'_>, reason: impl Display, expected: &'static str) -> OtlpError {

@@ -121,6 +121,10 @@ fn variables_and_the_password_file() {
     }
     let (outcomes, said) = connect(&project, "postgres://?sslpassword=secret", &variables);
     assert!(outcomes == (true, false) && said.contains("the connection setting sslpassword"), "{said}");
+
+    fs::write(project.path(".pgpass"), "\n".repeat((1 << 20) + 1)).unwrap();
+    let (outcomes, said) = connect(&project, "postgres://", &variables);
+    assert!(outcomes == (false, false) && said.contains("is ignored: it is larger than 1 MiB"), "{said}");
 }
 
 #[test]

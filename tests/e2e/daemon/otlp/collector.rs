@@ -84,7 +84,6 @@ fn read_export(stream: impl Read) -> io::Result<Export> {
         let Some((name, value)) = line.split_once(':') else { break };
         headers.insert(name.to_ascii_lowercase(), value.trim().to_owned());
     }
-    assert_eq!(headers["content-type"], "application/x-protobuf");
 
     let mut sent = reader.take(headers["content-length"].parse().unwrap());
     let mut body = Vec::new();
@@ -93,7 +92,12 @@ fn read_export(stream: impl Read) -> io::Result<Export> {
     } else {
         sent.read_to_end(&mut body)?;
     }
-    let message = ExportTraceServiceRequest::decode(body.as_slice())?.resource_spans.remove(0);
+    let mut request = match headers["content-type"].as_str() {
+        "application/x-protobuf" => ExportTraceServiceRequest::decode(body.as_slice())?,
+        "application/json" => serde_json::from_slice(&body)?,
+        other => panic!("{other}"),
+    };
+    let message = request.resource_spans.remove(0);
     let resource = attributes(&message.resource.unwrap().attributes);
     let spans = message.scope_spans.into_iter().flat_map(|scope| scope.spans).collect();
     Ok(Export { target, headers, resource, spans })

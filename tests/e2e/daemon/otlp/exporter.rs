@@ -67,13 +67,19 @@ fn only_the_general_endpoint_gets_the_path_of_traces() {
     }
 }
 
+#[gate_test]
+fn spans_can_be_sent_as_json() {
+    let (export, _) = export_one(&Collector::start(), &[("OTEL_EXPORTER_OTLP_PROTOCOL", "http/json")]);
+    assert_eq!(export.header("content-type"), Some("application/json"));
+    assert_eq!(export.spans[0].name, "process echo");
+}
+
 #[test]
 fn an_invalid_value_is_ignored_with_a_warning() {
     let invalid = [
         ("OTEL_SDK_DISABLED", "1"),
         ("OTEL_TRACES_EXPORTER", "zipkin"),
         ("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "thrift"),
-        ("OTEL_EXPORTER_OTLP_PROTOCOL", "http/json"),
         ("OTEL_EXPORTER_OTLP_TRACES_COMPRESSION", "zstd"),
         ("OTEL_EXPORTER_OTLP_TRACES_TIMEOUT", "10s"),
         ("OTEL_EXPORTER_OTLP_TIMEOUT", "-1"),
@@ -89,6 +95,7 @@ fn an_invalid_value_is_ignored_with_a_warning() {
     let valid = [("OTEL_EXPORTER_OTLP_COMPRESSION", "gzip")];
     let (export, log) = export_one(&Collector::start(), &[&invalid[..], &valid].concat());
     assert_eq!(export.header("content-encoding"), Some("gzip"));
+    assert_eq!(export.header("content-type"), Some("application/x-protobuf"));
     assert_eq!(export.resource["service.name"], "jobq");
     for (name, _) in invalid {
         assert!(log.contains(name), "{name}: {log}");

@@ -8,7 +8,7 @@ use jobq_config::TlsFiles;
 use jobq_queue::Timestamp;
 use thiserror::Error;
 use tokio_rustls::rustls::crypto::ring;
-use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
+use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{self, InconsistentKeys, ServerConfig};
 use x509_cert::der::Decode;
@@ -62,8 +62,8 @@ impl Certificate {
     /// Loads a certificate and its key. Fails if either file is unreadable or invalid, or if they don't match.
     #[expect(deprecated, reason = "ring lacks post-quantum key exchange; see docs/reference/security.md")]
     pub fn load(files: &TlsFiles) -> Result<Self, TlsError> {
-        let chain = CertificateDer::pem_file_iter(&files.cert).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-        let chain = chain.map_err(|error| unreadable(error, &files.cert, "certificate"))?;
+        let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(read(&files.cert)?.as_bytes()).collect();
+        let chain = chain.unwrap_or_default();
         let Some(first) = chain.first() else {
             return Err(TlsError::Missing { path: files.cert.clone(), what: "certificate" });
         };
@@ -77,8 +77,8 @@ impl Certificate {
         let valid_from = at(validity.not_before);
         let valid_until = at(validity.not_after);
 
-        let key = PrivateKeyDer::from_pem_file(&files.key);
-        let key = key.map_err(|error| unreadable(error, &files.key, "private key"))?;
+        let key = PrivateKeyDer::from_pem_slice(read(&files.key)?.as_bytes());
+        let key = key.map_err(|_| TlsError::Missing { path: files.key.clone(), what: "private key" })?;
         let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_safe_default_protocol_versions()
             .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain.clone(), key));
@@ -111,10 +111,6 @@ impl Certificate {
     }
 }
 
-fn unreadable(error: pem::Error, path: &Path, what: &'static str) -> TlsError {
-    let path = path.to_owned();
-    match error {
-        pem::Error::Io(source) => TlsError::Unreadable { path, source },
-        _ => TlsError::Missing { path, what },
-    }
+fn read(path: &Path) -> Result<String, TlsError> {
+    jobq_text::read_pem(path).map_err(|source| TlsError::Unreadable { path: path.to_owned(), source })
 }

@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use jobq_text::read_pem;
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
@@ -95,14 +96,17 @@ impl ClientCertificate {
                 self.key.display()
             ))
         };
-        let key = PrivateKeyDer::from_pem_file(&self.key).map_err(|error| unusable(&error))?;
+        let key = read_pem(&self.key).map_err(|error| unusable(&error))?;
+        let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|error| unusable(&error))?;
         let key = provider.key_provider.load_private_key(key).map_err(|error| unusable(&error))?;
         Ok(CertifiedKey::new(chain, key).into())
     }
 }
 
 fn read(file: &Path, option: &str) -> io::Result<Vec<CertificateDer<'static>>> {
-    let certificates = CertificateDer::pem_file_iter(file).and_then(Iterator::collect);
+    let certificates = read_pem(file).and_then(|text| {
+        CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<_, _>>().map_err(io::Error::other)
+    });
     certificates.map_err(|error| io::Error::other(format!("cannot read `{}` for `{option}`: {error}", file.display())))
 }
 

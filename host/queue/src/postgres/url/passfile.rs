@@ -1,32 +1,36 @@
 //! Looks up a password in `~/.pgpass`. The rules are from "The Password File" in the PostgreSQL manual.
 
-use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
+use std::{fs, io};
+
+use jobq_text::TextFile;
+
+const MAX_BYTES: usize = 1 << 20;
 
 /// A host, port, database and user.
 pub(super) type Login<'a> = [&'a str; 4];
 
-/// Returns the password in the first line that matches any of `logins`. Like libpq, ignores a file that others can
-/// access.
+/// Returns the password in the first line that matches any of `logins`. Like libpq, ignores a file that it can't use.
 pub(super) fn find(file: &Path, logins: &[Login<'_>]) -> Option<String> {
-    fs::metadata(file).ok().filter(|metadata| metadata.is_file() && is_private(metadata))?;
-    let text = String::from_utf8_lossy(&fs::read(file).ok()?).into_owned();
+    let text = read(file).ok()?;
     text.lines().find_map(|line| logins.iter().find_map(|login| password(line, login)))
 }
 
-/// Logs a warning if [`find`] ignores the file because others can access it.
+/// Logs a warning if the file exists, but [`find`] ignores it.
 pub(super) fn warn_if_ignored(file: &Path) {
-    if fs::metadata(file).is_ok_and(|metadata| metadata.is_file() && !is_private(&metadata)) {
-        tracing::warn!(
-            "the password file `{}` is ignored, because others can access it: run `chmod 600` on it",
-            file.display()
-        );
+    if file.is_file()
+        && let Err(error) = read(file)
+    {
+        tracing::warn!("the password file `{}` is ignored: {error}", file.display());
     }
 }
 
-fn is_private(file: &fs::Metadata) -> bool {
-    file.permissions().mode() & 0o077 == 0
+fn read(file: &Path) -> io::Result<String> {
+    if fs::metadata(file)?.permissions().mode() & 0o077 != 0 {
+        return Err(io::Error::other("others can access it, so run `chmod 600` on it"));
+    }
+    TextFile::read(file, MAX_BYTES).map(TextFile::into_lossy_text)
 }
 
 fn password(mut line: &str, login: &Login<'_>) -> Option<String> {
