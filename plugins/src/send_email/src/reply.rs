@@ -74,9 +74,10 @@ impl Reply {
         match self.status() {
             // The sender's address (for which Postfix uses 5.1.0), the number of recipients, and security or policy.
             Some((1, 0 | 7 | 8) | (5, 3) | (7, _)) => false,
-            // The recipient's address, and its mailbox.
-            Some((1 | 2, _)) => true,
-            _ => matches!(self.code, 501 | 550..=553 | 556),
+            // The recipient's address, its mailbox, and Exchange's code for an unknown recipient.
+            Some((1 | 2, _) | (4, 1)) => true,
+            // 550, 551 and 553 are ambiguous: Exim refuses both an unknown user and relaying with a plain 550.
+            _ => matches!(self.code, 501 | 552 | 556),
         }
     }
 

@@ -264,7 +264,7 @@ mod tests {
     #[test]
     fn a_recipient_is_given_up_only_if_the_reply_is_about_its_address() {
         for (reply, is_final) in [
-            ("550 no such user", true),
+            ("550 5.1.1 no such user", true),
             ("550 5.2.1 mailbox disabled", true),
             ("550 5.4.1 Recipient address rejected", true),
             ("552 5.2.2 mailbox full", true),
@@ -276,6 +276,9 @@ mod tests {
             ("504 5.5.2 Helo command rejected", false),
             ("554 5.7.1 Relay access denied", false),
             ("554 relay access denied", false),
+            ("550 relay not permitted", false),
+            ("550 5.0.0 Sender verify failed", false),
+            ("553 that domain isn't in my list of allowed rcpthosts", false),
             ("550 5.7.1 Relaying denied", false),
             ("553 5.7.1 Sender address rejected: not logged in", false),
             ("550 5.1.0 Sender address rejected: User unknown", false),
@@ -304,7 +307,7 @@ mod tests {
 
     #[test]
     fn one_unknown_recipient_does_not_keep_the_mail_from_the_others() {
-        let script = &[("RCPT TO:<b@", "550 unknown\r\n")];
+        let script = &[("RCPT TO:<b@", "550 5.1.1 unknown\r\n")];
         let accepted = outcome(script, &["a@example.org", "b@example.org"]).unwrap();
         assert_eq!(accepted.refused, ["b@example.org"]);
     }
@@ -320,9 +323,9 @@ mod tests {
 
     #[test]
     fn a_copy_is_not_sent_without_the_original() {
-        let (connection, serving) = server(&[("RCPT TO:<a@", "550 unknown\r\n")]);
+        let (connection, serving) = server(&[("RCPT TO:<a@", "550 5.1.1 unknown\r\n")]);
         let result = send(connection, None, &Mail { primary: 1, ..mail(&["a@example.org", "archive@example.org"]) });
-        assert_eq!(result, Err(Error::Fatal("the mail server rejected a@example.org: 550 unknown".into())));
+        assert_eq!(result, Err(Error::Fatal("the mail server rejected a@example.org: 550 5.1.1 unknown".into())));
         assert!(!serving.join().unwrap().contains("DATA"));
     }
 
