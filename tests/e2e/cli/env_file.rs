@@ -160,4 +160,9 @@ fn a_pipe_is_read_once_and_its_variables_survive_a_reload() {
     }
     assert!(project.path("named.db").exists());
     project.assert_exit(&["list", "--env-file", "/dev/zero"], 2, "larger than 1 MiB");
+
+    let mut command = Command::new("bash");
+    command.args(["-c", r#"exec "$0" list --env-file <(false)"#, JOBQ]);
+    let output = CommandOutput::from(project.prepare(command).output().unwrap());
+    assert!(output.code == 2 && output.stderr.contains("the pipe is empty"), "{output:?}");
 }

@@ -7,12 +7,15 @@ use thiserror::Error;
 
 const BLANKS: [char; 2] = [' ', '\t'];
 
+/// The words that shells and Dockerfiles put before a variable's name, along with options such as `-x`.
+const KEYWORDS: [&str; 7] = ["export", "set", "setenv", "declare", "typeset", "readonly", "ENV"];
+
 /// One `NAME=value`, or one line of anything else.
 pub(super) struct Statement<'a> {
     /// The number of its first line, starting at 1.
     pub(super) line: usize,
     /// The variable that it sets or seems to set. Empty if there is none.
-    pub(super) name: &'a str,
+    pub(super) name: String,
     pub(super) content: Content,
     /// All of its text.
     text: &'a str,
@@ -83,7 +86,7 @@ impl<'a> Statement<'a> {
     /// Parses the statement at the start of `text`.
     fn parse(text: &'a str, line: usize) -> Self {
         let first = first_line(text);
-        let mut statement = Self { line, name: "", content: Content::Comment, text: first, opening: "" };
+        let mut statement = Self { line, name: String::new(), content: Content::Comment, text: first, opening: "" };
         if first.starts_with('#') {
             return statement;
         }
@@ -93,7 +96,7 @@ impl<'a> Statement<'a> {
         if name.is_empty() {
             return statement.without_assignment();
         }
-        statement.name = name;
+        statement.name = name.to_owned();
         statement.opening = written.trim_start_matches(BLANKS);
         if !statement.opening.starts_with(['\'', '"']) {
             let end = [" #", "\t#"].iter().filter_map(|comment| written.find(comment)).min().unwrap_or(written.len());
@@ -108,11 +111,19 @@ impl<'a> Statement<'a> {
         }
     }
 
-    /// Completes a statement such as `NAME`, `NAME: value` or `set NAME=value`.
+    /// Completes a statement such as `NAME`, `NAME: value` or `declare -x NAME=value`.
     fn without_assignment(self) -> Self {
-        let (name, after_name) = split_name(after_keyword(after_keyword(self.text, "export"), "set"));
+        // Windows PowerShell's `>>` appends UTF-16, which has a NUL beside each letter.
+        let text = self.text.replace('\0', "");
+        let mut rest = text.as_str();
+        while let Some((word, after)) = rest.split_once(BLANKS)
+            && (word.starts_with('-') || KEYWORDS.contains(&word))
+        {
+            rest = after.trim_start_matches(BLANKS);
+        }
+        let (name, after_name) = split_name(rest.strip_prefix("$env:").unwrap_or(rest));
         let flaw = if after_name.starts_with(['=', ':', '+']) { Flaw::OtherSyntax } else { Flaw::NoValue };
-        Self { name, content: Content::Flawed(flaw), ..self }
+        Self { name: name.to_owned(), content: Content::Flawed(flaw), ..self }
     }
 
     /// Returns whether this is neither a comment nor an assignment.

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
+use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fmt, io};
@@ -122,9 +123,7 @@ impl Variables {
             // Some people give this name to a virtual environment.
             EnvFile::Default(path) if path.is_dir() || !(path.exists() || path.is_symlink()) => return Ok(variables),
             EnvFile::Default(path) | EnvFile::Named(path) => (path, TextFile::read(path, EnvFile::MAX_BYTES)),
-            EnvFile::Stream(path) => {
-                (path, File::open(path).and_then(|it| TextFile::read_from(it, EnvFile::MAX_BYTES)))
-            }
+            EnvFile::Stream(path) => (path, read_stream(path)),
         };
         if let Err(error) = read.and_then(|content| variables.add_lines(&content, path)) {
             let error = EnvFileError { path: path.clone(), reason: error.to_string() };
@@ -274,10 +273,13 @@ impl Variables {
         if !has_values && text.contains('\0') {
             return Err(io::Error::other("it is not UTF-8 text; save it as UTF-8"));
         }
+        if !has_values && text.trim_start().starts_with('{') {
+            return Err(io::Error::other("it is JSON; write each variable as NAME=value"));
+        }
 
         let mut budget = ExpansionBudget::default();
         for statement in statements.into_iter().filter(|statement| !statement.name.is_empty()) {
-            let name = statement.name;
+            let name = statement.name.as_str();
             let line = statement.line;
             let error = |cause: &dyn fmt::Display| {
                 VariableError::InFile(format!("{name} on line {line} of `{}` {cause}", path.display()).into())
@@ -301,6 +303,17 @@ impl Variables {
         }
         Ok(())
     }
+}
+
+/// An empty pipe means that its command has failed, whereas `/dev/null` asks for no variables.
+fn read_stream(path: &Path) -> io::Result<TextFile> {
+    let file = File::open(path)?;
+    let is_pipe = file.metadata()?.file_type().is_fifo();
+    let content = TextFile::read_from(file, EnvFile::MAX_BYTES)?;
+    if is_pipe && content.lossy_text().is_empty() {
+        return Err(io::Error::other("the pipe is empty; check the command that writes to it"));
+    }
+    Ok(content)
 }
 
 /// Shows no variables, because a value may hold a password.

@@ -6,7 +6,7 @@
 const SPACE = /\s*/y
 const LINE = /[^\n]*/y
 const ASSIGNMENT = /^(?:export[ \t]+)?([\w.-]+)[ \t]*=(.*)/s
-const MENTION = /^(?:export[ \t]+)?(?:set[ \t]+)?([\w.-]*)[ \t]*([=:+]?)/
+const MENTION = /^(?:(?:export|set|setenv|declare|typeset|readonly|ENV|-[^ \t]*)[ \t]+)*(?:\$env:)?([\w.-]*)[ \t]*([=:+]?)/
 const QUOTED = /(?:'([^']*)'|"((?:[^"\\]|\\.)*)")[^\S\n]*(?:#[^\n]*)?(?=\n|$)/sy
 
 /** @type {Record<string, string>} */
@@ -78,7 +78,8 @@ function parseStatement(text, position, line) {
 
   const assignment = ASSIGNMENT.exec(first)
   if (assignment === null) {
-    const [, name = '', sign] = MENTION.exec(first) ?? []
+    // Windows PowerShell's `>>` appends UTF-16, which has a NUL beside each letter.
+    const [, name = '', sign] = MENTION.exec(first.replaceAll('\0', '')) ?? []
     return { ...empty, name, flaw: sign ? FLAWS.otherSyntax : FLAWS.noValue }
   }
 

@@ -167,8 +167,9 @@ export class Variables {
     }
     const lines = text.replaceAll(text.includes('\n') ? '\r\n' : '\r', '\n')
     const statements = parseStatements(lines).filter(({ name }) => name !== '')
-    if (text.includes('\0') && statements.every(({ flaw }) => flaw !== undefined)) {
-      throw new Error('it is not UTF-8 text; save it as UTF-8')
+    if (statements.every(({ flaw }) => flaw !== undefined)) {
+      if (text.includes('\0')) throw new Error('it is not UTF-8 text; save it as UTF-8')
+      if (text.trimStart().startsWith('{')) throw new Error('it is JSON; write each variable as NAME=value')
     }
 
     for (const statement of statements) {

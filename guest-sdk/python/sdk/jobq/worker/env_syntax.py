@@ -11,7 +11,10 @@ from enum import Enum
 # Concatenated files have a byte order mark at the start of each.
 _LINE = re.compile(r"[^\s\ufeff][^\n]*")
 _ASSIGNMENT = re.compile(r"(?:export[ \t]+)?([\w.-]+)[ \t]*=(.*)", re.ASCII)
-_MENTION = re.compile(r"(?:export[ \t]+)?(?:set[ \t]+)?([\w.-]+)[ \t]*([=:+]?)", re.ASCII)
+_MENTION = re.compile(
+    r"(?:(?:export|set|setenv|declare|typeset|readonly|ENV|-[^ \t]*)[ \t]+)*+(?:\$env:)?([\w.-]+)[ \t]*([=:+]?)",
+    re.ASCII,
+)
 _QUOTED = re.compile(r"""(?:'([^']*)'|"((?:[^"\\]|\\.)*+)")[^\S\n]*(?:#[^\n]*)?(?=\n|\Z)""", re.DOTALL)
 _ESCAPES = {"n": "\n", "r": "\r", "t": "\t", '"': '"', "\\": "\\"}
 
@@ -74,7 +77,8 @@ def _parse_statement(text: str, first: re.Match[str], line: int) -> Statement:
 
     assignment = _ASSIGNMENT.match(first[0])
     if assignment is None:
-        mention = _MENTION.match(first[0])
+        # Windows PowerShell's `>>` appends UTF-16, which has a NUL beside each letter.
+        mention = _MENTION.match(first[0].replace("\0", ""))
         name, sign = mention.groups() if mention else ("", "")
         return Statement(line, first[0], name, flaw=Flaw.OTHER_SYNTAX if sign else Flaw.NO_VALUE)
 

@@ -126,10 +126,15 @@ class Variables:
 
     def _add_lines(self, file: Path) -> None:
         text = read_lossy_text(file, _MAX_FILE_MEBIBYTES)
+        if not text and file.is_fifo():
+            raise ValueError("the pipe is empty; check the command that writes to it")
         lines = text.replace("\r\n" if "\n" in text else "\r", "\n")
         statements = [statement for statement in parse_statements(lines) if statement.name]
-        if "\0" in text and all(statement.flaw for statement in statements):
-            raise ValueError("it is not UTF-8 text; save it as UTF-8")
+        if all(statement.flaw for statement in statements):
+            if "\0" in text:
+                raise ValueError("it is not UTF-8 text; save it as UTF-8")
+            if text.lstrip().startswith("{"):
+                raise ValueError("it is JSON; write each variable as NAME=value")
 
         for statement in statements:
             if statement.replaces_value() or statement.name not in self._of_file:
