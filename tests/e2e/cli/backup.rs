@@ -40,8 +40,15 @@ fn no_file_is_replaced_and_nothing_half_done_is_left() {
     let output = project.jobq(&["backup", "notes.txt"]);
     assert!(output.code != 0 && output.stderr.contains("already exists"), "{output:?}");
     assert_eq!(fs::read_to_string(project.path("notes.txt")).unwrap(), "mine");
-    let output = project.jobq(&["backup", "missing/copy.db"]);
-    assert!(output.code != 0 && output.stderr.contains("cannot write `missing/copy.db."), "{output:?}");
+    for (file, expected) in [
+        ("missing/copy.db", "cannot write `missing/copy.db`"),
+        ("missing/", "must name a file"),
+        ("plugins/../jobq.db-journal", "one of the database's own files"),
+    ] {
+        let output = project.jobq(&["backup", file]);
+        assert!(output.code != 0 && output.stderr.matches(expected).count() == 1, "{output:?}");
+        assert!(output.stderr.matches("os error").count() <= 1, "{output:?}");
+    }
     fs::write(project.path("copy.db.17.partial"), "of a backup that was killed").unwrap();
     assert_eq!(project.jobq(&["backup", "copy.db"]).code, 0);
     assert!(!project.path("copy.db.17.partial").exists());

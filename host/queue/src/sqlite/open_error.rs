@@ -120,7 +120,7 @@ pub enum OpenError {
         max: usize,
     },
     /// The database can't be written, or files can't be created beside it.
-    #[error("`{}` cannot be written\nhint: its directory must be writable too, for the -wal and -shm files", .database.display())]
+    #[error("`{}` cannot be written\nhint: this user must be able to write both the file and its directory, for the -wal and -shm files", .database.display())]
     ReadOnly {
         /// The file.
         database: PathBuf,

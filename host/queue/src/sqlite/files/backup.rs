@@ -2,6 +2,7 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{self, Path, PathBuf};
 
@@ -23,30 +24,40 @@ pub enum BackupError {
     /// The destination already exists.
     #[error("`{}` already exists\nhint: a backup never overwrites a file; choose another path", _0.display())]
     Exists(PathBuf),
+    /// SQLite would take the destination for a file of its own, and delete it.
+    #[error("`{}` is the name of one of the database's own files\nhint: choose another path", _0.display())]
+    Reserved(PathBuf),
     /// The copy can't be written.
-    #[error("cannot write `{}`: {source}", path.display())]
+    #[error("cannot write `{}`: {cause}", path.display())]
     Unwritable {
         /// The file.
         path: PathBuf,
         /// The underlying error.
-        source: io::Error,
+        cause: io::Error,
     },
     /// The copy is complete, but doesn't have its name.
-    #[error("cannot rename the backup to `{}`: {source}\nhint: it is complete, and is in `{}`", to.display(), copy.display())]
+    #[error("cannot rename the backup to `{}`: {cause}\nhint: it is complete, and is in `{}`", to.display(), copy.display())]
     NotRenamed {
         /// Where the copy is.
         copy: PathBuf,
         /// The name that it should have.
         to: PathBuf,
         /// The underlying error.
-        source: io::Error,
+        cause: io::Error,
     },
     /// Another process keeps readers out of the database.
     #[error("cannot copy the database: it is locked by another process")]
     Locked,
     /// The database can't be read, or the disk is full.
-    #[error("cannot copy the database: {0}")]
-    Failed(#[from] rusqlite::Error),
+    #[error("cannot copy the database: {0}\nhint: check that the destination has room for all of it")]
+    Failed(rusqlite::Error),
+}
+
+/// Doesn't make the error a source, because the message already has it and a hint follows.
+impl From<rusqlite::Error> for BackupError {
+    fn from(error: rusqlite::Error) -> Self {
+        Self::Failed(error)
+    }
 }
 
 /// Copies the whole database, including the application's tables, to the file `to`, and returns its size in bytes. Only
@@ -66,15 +77,29 @@ pub fn backup(database: &Path, to: &Path) -> Result<u64, BackupError> {
     }
     let source = open::read_only(database)?;
     let directory = to.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let unwritable = |cause| BackupError::Unwritable { path: to.to_owned(), cause };
+    if to.as_os_str().as_bytes().ends_with(b"/") {
+        return Err(unwritable(io::Error::other("it must name a file, not a directory")));
+    }
+    let resolved = directory.canonicalize().map_err(unwritable)?.join(to.file_name().unwrap_or_default());
+    if is_journal_of(&source, &resolved) {
+        return Err(BackupError::Reserved(to.to_owned()));
+    }
     remove_partial_copies(directory, to);
     // The number keeps a backup from publishing the unfinished file of another one to the same path.
     let partial = to.with_added_extension(format!("{}.partial", fastrand::u32(..)));
     let len = copy(&source, &partial).inspect_err(|_| _ = fs::remove_file(&partial))?;
-    if let Err(source) = rename_if_free(&partial, to) {
-        return Err(BackupError::NotRenamed { copy: partial, to: to.to_owned(), source });
+    if let Err(cause) = rename_if_free(&partial, to) {
+        return Err(BackupError::NotRenamed { copy: partial, to: to.to_owned(), cause });
     }
-    sync_directory(directory).map_err(|source| BackupError::Unwritable { path: directory.to_owned(), source })?;
+    sync_directory(directory).map_err(unwritable)?;
     Ok(len)
+}
+
+/// Returns whether SQLite would use the resolved path `file` for a journal of `database`.
+fn is_journal_of(database: &Connection, file: &Path) -> bool {
+    let suffix = database.path().and_then(|database| file.to_str()?.strip_prefix(database));
+    matches!(suffix, Some("-journal" | "-wal" | "-shm"))
 }
 
 /// Removes what interrupted backups to the same path have left behind.
@@ -90,7 +115,7 @@ fn remove_partial_copies(directory: &Path, to: &Path) {
 }
 
 fn copy(source: &Connection, partial: &Path) -> Result<u64, BackupError> {
-    let unwritable = |source| BackupError::Unwritable { path: partial.to_owned(), source };
+    let unwritable = |cause| BackupError::Unwritable { path: partial.to_owned(), cause };
     // SQLite accepts an empty file as the destination, so creating it first sets the backup's permissions.
     OpenOptions::new().write(true).create_new(true).mode(0o600).open(partial).map_err(unwritable)?;
     copy_pages(source, &path::absolute(partial).map_err(unwritable)?)?;
