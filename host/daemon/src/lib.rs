@@ -13,6 +13,6 @@ pub mod server;
 
 pub use self::daemon::{Daemon, DaemonOptions, StartError, open_queue, start_plugins};
 #[cfg(feature = "otlp")]
-pub use self::otlp::OtlpError;
+pub use self::otlp::{OtlpError, check_otlp_variables};
 pub use self::reload::StartupSettings;
 pub use self::server::Certificate;

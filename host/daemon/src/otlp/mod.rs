@@ -26,6 +26,13 @@ use self::variables::Variables;
 /// The time allowed for exporting the remaining spans at shutdown.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// Checks that a daemon could start with this process's `OTEL_*` variables, without contacting the collector.
+pub fn check_otlp_variables() -> Result<(), OtlpError> {
+    let variables = Variables::of_environment();
+    let Some(collector) = Collector::read(&variables)? else { return Ok(()) };
+    tls::config(&collector.url, &variables).map(drop)
+}
+
 pub(crate) struct SpanExporter {
     provider: SdkTracerProvider,
     length_limit: LengthLimit,

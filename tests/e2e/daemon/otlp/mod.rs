@@ -29,8 +29,10 @@ fn export_one(collector: &Collector, variables: &[(&str, &str)]) -> (Export, Str
     (collector.await_export(), daemon.log())
 }
 
-/// Returns the error of a daemon that doesn't start.
+/// Returns the error of a daemon that doesn't start, which `jobq check` must foresee.
 fn refusal(variables: &[(&str, &str)]) -> String {
+    let checked = TestProject::new("").command(&["check"]).envs(variables.iter().copied()).output().unwrap();
+    assert_eq!(checked.status.code(), Some(5), "{variables:?}: {checked:?}");
     let output = project().command(&["run", "--drain"]).envs(variables.iter().copied()).output().unwrap();
     let error = String::from_utf8(output.stderr).unwrap();
     assert!(!output.status.success() && error.contains("hint: "), "{variables:?}: {error}");

@@ -227,6 +227,13 @@ fn check_machine(settings: &Settings, written: &Written, types: &PluginTypes, fi
         }
     }
 
+    #[cfg(feature = "otlp")]
+    if let Err(error) = jobq_daemon::check_otlp_variables() {
+        let text = error.to_string();
+        let (message, help) = text.split_once("\nhint: ").unwrap_or((&text, ""));
+        findings.problems.push(Problem::new(message).with_help(help));
+    }
+
     if let Some(problem) = Cache::open_quietly(&settings.plugins.cache).problem() {
         findings.notes.push(written.note(&["plugins", "cache_dir"], problem));
     }
