@@ -48,6 +48,12 @@ fn a_postgresql_url_may_name_a_driver() {
 }
 
 #[test]
+fn the_url_that_prisma_writes_is_accepted() {
+    let url = "postgresql://ana@db/app?schema=public&connection_limit=5&pool_timeout=2";
+    assert_eq!(database(url, Path::new("/app")).unwrap().file(), None);
+}
+
+#[test]
 fn a_url_without_one_meaning_is_refused_with_its_cause() {
     for (url, cause) in [
         ("sqlite:///data/app.db", "as a relative path or as an absolute one"),
@@ -65,7 +71,7 @@ fn a_url_without_one_meaning_is_refused_with_its_cause() {
         ("mysql://ana@db/app", "is neither a path nor"),
         ("prisma+postgres://db.example/?api_key=1", "is neither a path nor"),
         ("jdbc:postgresql://db/app", "is neither a path nor"),
-        ("postgresql://ana@db/app?schema=public", "is an option of Prisma"),
+        ("postgresql://ana@db/app?schema=shop", "is an option of Prisma"),
     ] {
         let problem = database(url, Path::new("/app")).unwrap_err();
         assert!(problem.contains(cause), "{url}: {problem}");

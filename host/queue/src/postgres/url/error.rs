@@ -18,10 +18,10 @@ pub enum PostgresUrlError {
          jobq's URL"
     )]
     UnknownOption(String),
-    /// It has Prisma's option `schema`, which could mean the application's schema or the queue's.
+    /// It names a schema with Prisma's option, which could mean the application's schema or the queue's.
     #[error(
         "`schema` is an option of Prisma, not of PostgreSQL; remove it from jobq's URL, and choose the queue's schema \
-         with `queue.schema` (Prisma uses `public` without the option)"
+         with `queue.schema`"
     )]
     Schema,
     /// An option or environment variable has a value that libpq refuses too.

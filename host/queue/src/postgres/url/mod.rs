@@ -212,18 +212,14 @@ mod tests {
         for accepted in [
             "postgresql://ana:pw@ep-1-pooler.neon.example/app?sslmode=require&channel_binding=require",
             "postgresql://ana:pw@ep-1.neon.example/app?sslmode=require&options=endpoint%3Dep-1",
-            "postgresql://postgres.ref:pw@pooler.supabase.example:6543/postgres?pgbouncer=true",
+            "postgresql://postgres.ref:pw@pooler.supabase.example:6543/postgres?pgbouncer=true&connection_limit=1",
             "postgresql://ana%40server:pw@server.azure.example/app?sslmode=require",
             "postgresql://ana:pw@/app?host=/cloudsql/project:region:instance",
             "postgresql://ana:pw@db.example/app?sslmode=verify-full&sslrootcert=system&sslnegotiation=direct",
         ] {
             parse(accepted, "").unwrap();
         }
-        for (query, option) in [
-            ("sslmode=require&supa=base-pooler.x", "supa"),
-            ("pgbouncer=true&connection_limit=1", "connection_limit"),
-            ("sslmod=verify-full", "sslmod"),
-        ] {
+        for (query, option) in [("sslmode=require&supa=base-pooler.x", "supa"), ("sslmod=verify-full", "sslmod")] {
             let error = parse(&format!("postgres://ana:pw@db/app?{query}"), "").unwrap_err();
             assert_eq!(error, PostgresUrlError::UnknownOption(option.to_owned()));
         }
@@ -249,7 +245,7 @@ mod tests {
             ("pgbouncer=1", "", "pgbouncer must be one of true, false"),
             ("sslmode=prefer&sslrootcert=system", "", "sslmode must be verify-full"),
             ("sslnegotiation=direct", "", "sslmode must be require"),
-            ("schema=public", "", "`schema` is an option of Prisma"),
+            ("schema=shop", "", "`schema` is an option of Prisma"),
         ] {
             let error = parse(&format!("postgres://db?{query}"), variable).unwrap_err().to_string();
             assert!(error.starts_with(expected), "{error}");

@@ -37,6 +37,9 @@ impl Settings {
             match name.as_str() {
                 "ssl" => settings.apply_ssl(value)?,
                 "requiressl" => settings.apply_requiressl("requiressl", value)?,
+                // Prisma's default schema and the size of its own pool don't concern the queue.
+                "schema" if value == "public" => {}
+                "connection_limit" | "pool_timeout" => {}
                 "schema" => return Err(PostgresUrlError::Schema),
                 _ => {
                     let known = OPTIONS.iter().find(|(option, ..)| option == name);
