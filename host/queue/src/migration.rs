@@ -88,7 +88,10 @@ pub(crate) async fn run<D: Database>(db: &D, mode: OpenMode) -> Result<(), D::Er
     match check(db, mode).await? {
         None => Ok(()),
         Some(Need::Tables) => db.create().await,
-        Some(Need::Migrations(migrations)) => db.upgrade(migrations).await,
+        Some(Need::Migrations(migrations)) => {
+            tracing::info!("upgrading the queue from schema version {} to {}", migrations[0].from, D::VERSIONS.latest);
+            db.upgrade(migrations).await
+        }
     }
 }
 

@@ -55,7 +55,8 @@ fn the_jobs_of_schema_1_finish() {
     // This format is older than the support for PostgreSQL.
     let project = restore_at(None, "schema-1");
     project.plugin("answers", "answers").plugin("sleep", "sleep").plugin("once", "sleep");
-    run(&project, &["migrate"]);
+    project.assert_exit(&["migrate"], 0, "upgrading the queue from schema version 1 to");
+    assert!(!project.jobq(&["migrate"]).stderr.contains("upgrading"));
     let id = |key: &str| {
         let query = "SELECT id FROM jobs WHERE unique_key = ?1";
         project.sql().query_row(query, [key], |row| row.get::<_, String>(0)).unwrap()

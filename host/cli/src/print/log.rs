@@ -74,9 +74,10 @@ impl LogArgs {
 }
 
 /// Starts the log of an ordinary command, which writes warnings and errors straight to stderr, and explains the wait
-/// for a script engine. `filter` is the value of `JOBQ_LOG`: a level, or comma-separated `target=level` pairs.
+/// for a script engine or a migration. `filter` is the value of `JOBQ_LOG`: a level, or comma-separated `target=level`
+/// pairs.
 pub(crate) fn start(filter: Option<&str>) {
-    init(filter, &format!("{ENGINE_LOG_TARGET}=info,warn"), LogFormat::Text, io::stderr);
+    init(filter, &format!("{ENGINE_LOG_TARGET}=info,jobq_queue::migration=info,warn"), LogFormat::Text, io::stderr);
 }
 
 /// Starts the log of the demo. It shows only errors, because the demo's jobs fail on purpose.

@@ -122,7 +122,7 @@ impl OpenError {
 
 impl From<Error> for OpenError {
     fn from(error: Error) -> Self {
-        let text = error.to_string();
+        let text = error.place_in_function().map_or_else(|| error.to_string(), |place| format!("{error}, in {place}"));
         match error {
             Error::Connect(error) => error.into(),
             error if error.is_forbidden() => Self::NotAllowed(text),

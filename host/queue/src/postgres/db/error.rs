@@ -62,6 +62,13 @@ impl Error {
             && !self.is_connection_lost()
     }
 
+    /// Returns the place in a named function, such as an application's trigger, where the error arose.
+    pub(crate) fn place_in_function(&self) -> Option<&str> {
+        let Self::Database(error) = self else { return None };
+        let mut places = error.as_db_error()?.where_()?.lines();
+        places.find(|place| place.contains("PL/pgSQL") && !place.contains("inline_code_block"))
+    }
+
     /// Returns whether the transaction conflicted with another one, so that a retry may succeed.
     pub(crate) fn is_conflict(&self) -> bool {
         let conflicts = [

@@ -310,3 +310,14 @@ async fn the_upgrade_rewrites_no_table() {
     open(&options).unwrap();
     assert_eq!(number(&admin, versions).await, before);
 }
+
+#[test]
+async fn a_trigger_that_stops_an_upgrade_is_named() {
+    let (options, admin) = saved_queue("0.4.0").await;
+    let trigger = "
+        CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN DELETE FROM missing; END';
+        CREATE TRIGGER audit AFTER UPDATE ON jobs EXECUTE FUNCTION audit()";
+    admin.batch_execute(trigger).await.unwrap();
+    let error = PostgresStore::open(options, OpenMode::Existing).map(drop).unwrap_err().to_string();
+    assert!(error.contains("\"missing\" does not exist") && error.contains("audit()"), "{error}");
+}
