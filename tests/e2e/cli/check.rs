@@ -199,7 +199,7 @@ fn the_certificate_of_the_http_interface_is_checked() {
         (Some(&good), None, "key.pem` does not exist"),
         (Some(&huge), Some(&key), "larger than 4 MiB"),
         (Some(&key), Some(&key), "cert.pem` contains no certificate"),
-        (Some(&good), Some(&good), "key.pem` contains no private key"),
+        (Some(&good), Some(&good), "key.pem` contains no unencrypted private key"),
         (Some(&good), Some(&its_key), "is not the private key for the certificate"),
         (Some(&expired), Some(&its_key), "expired on 2020-01-01"),
     ] {

@@ -202,7 +202,9 @@ impl Remote {
     fn no_response(&self, reason: &str, may_have_arrived: bool) -> NoResponse {
         let failure = Failure::new(Code::Unexpected, format!("no response from a daemon at {}: {reason}", self.url));
         let hint = match &self.proxy {
-            Some(proxy) => format!("the request went to {proxy}; to bypass it, add the daemon's host to NO_PROXY"),
+            Some(proxy) => format!(
+                "the request went to {proxy}; check its address and login, or add the daemon's host to NO_PROXY"
+            ),
             None => format!("{} must be the address of a running daemon; `--url=` uses the local queue", self.source),
         };
         NoResponse { failure: failure.hint(hint), may_have_arrived, is_transient: true }

@@ -116,7 +116,7 @@ impl ScheduleObject {
         if is_defined || running.is_empty() || !schedule.is_from_settings {
             return Self::new(schedule, now);
         }
-        let error = format!("no running daemon defines it; to remove it, run `jobq schedule delete {name}`");
+        let error = format!("no running daemon defines it; add it to jobq.toml, or run `jobq schedule delete {name}`");
         Self { error: Some(error), upcoming: Vec::new(), ..Self::new(schedule, now) }
     }
 }

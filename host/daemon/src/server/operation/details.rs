@@ -30,13 +30,13 @@ cross-site, or the `Host` isn't allowed. |
 | `ambiguous_signal` | 409 | The signal is addressed by key, and the key's holder has a successor and isn't waiting for it. |
 | `too_many_signals` | 409 | The job already has 100 signals. |
 | `lease_lost` | 409 | The job was cancelled, timed out or was claimed by another worker. |
-| `step_refused` | 409 | The step doesn't fit the job's history or limits, so the attempt has ended. |
+| `step_refused` | 409 | The step conflicts with the job's history or limits, so the attempt has ended. |
 | `key_conflict` | 409 | The `Idempotency-Key` was used with a different body. |
-| `missing_code` | 409 | The release has to include the files that `missing_code` lists. |
+| `missing_code` | 409 | The release must include the files listed in the field `missing_code`. |
 | `no_secret_key` | 409 | The daemon lacks the `JOBQ_SECRET_KEY` that a deployment's secrets need. |
 | `suspended` | 409 | The tenant is suspended. |
 | `name_overlap` | 409 | The tenant's name is a prefix of the operator's job types. |
-| `precondition_failed` | 412 | The type's newest version doesn't fit `If-Match` or `If-None-Match`. |
+| `precondition_failed` | 412 | The type's newest version doesn't match `If-Match` or `If-None-Match`. |
 | `too_large` | 413 | The body or a signal's value is too large, or there are too many jobs. |
 | `unsupported_media_type` | 415 | The `Content-Type` is wrong. |
 | `invalid_code` | 422 | A deployment's code doesn't load. |
@@ -48,11 +48,12 @@ cross-site, or the `Host` isn't allowed. |
 
 ## Lost responses
 
-A request that the daemon has begun continues if you disconnect, unless it only waits. Deploying, restoring and rolling \
-back can take minutes, which is longer than many proxies wait. Repeat such a request with the same `Idempotency-Key`. \
-The repeat waits for the first request and gets its response, which the daemon keeps in memory for up to 15 minutes. \
-Without the key, a repeat also waits, but finds nothing to change if the first request has already been stored. So does \
-a repeat that reaches another daemon, so give a rollback the number of its release.
+A request that the daemon has begun continues if you disconnect, unless it is a long poll or a stream. Deploying, \
+restoring and rolling back can take minutes, which is longer than many proxies wait. Retry such a request with the same \
+`Idempotency-Key`. The retry waits for the first request and gets its response, which the daemon keeps in memory for up \
+to 15 minutes. Without the key, a retry also waits, but finds nothing to change if the first request has already been \
+stored. The same goes for a retry that reaches another daemon. Roll back by a release's number, so that a retry can't \
+undo a second release.
 
 ## Request limits
 

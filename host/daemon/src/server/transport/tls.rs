@@ -78,7 +78,7 @@ impl Certificate {
         let valid_until = at(validity.not_after);
 
         let key = PrivateKeyDer::from_pem_slice(read(&files.key)?.as_bytes());
-        let key = key.map_err(|_| TlsError::Missing { path: files.key.clone(), what: "private key" })?;
+        let key = key.map_err(|_| TlsError::Missing { path: files.key.clone(), what: "unencrypted private key" })?;
         let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_safe_default_protocol_versions()
             .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain.clone(), key));
