@@ -47,6 +47,7 @@ pub(crate) enum Refusal {
     },
     Newer {
         version: i64,
+        #[cfg_attr(not(feature = "postgres"), expect(dead_code, reason = "only PostgreSQL's message uses it"))]
         compatible_with: i64,
     },
 }
