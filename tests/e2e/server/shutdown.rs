@@ -1,12 +1,14 @@
 //! Clients can't keep a daemon from stopping (I13).
 
-use std::io::Write;
+use std::io::{BufReader, ErrorKind, Write};
+use std::net::TcpStream;
 use std::time::Duration;
 
 use jobq_harness::eventually;
 use serde_json::{Value, json};
 
 use super::client::Served;
+use super::wire::Message;
 
 const DRAINING: &str = "[worker]\nshutdown_grace = '1h'\n[jobs.remote]\nhandler = 'external'\n";
 
@@ -20,6 +22,28 @@ fn clients_that_hang_do_not_delay_the_end() {
     let mut long = served.connect();
     long.write_all(format!("GET /v1/jobs/{waiting}?wait=60s HTTP/1.1\r\nHost: localhost\r\n\r\n").as_bytes()).unwrap();
     served.daemon.stop_within(Duration::ZERO);
+}
+
+#[gate_test]
+fn a_write_that_has_begun_is_answered_before_the_daemon_stops() {
+    let mut served = Served::with(DRAINING, &[]);
+    let lock = served.project.sql();
+    lock.execute_batch("BEGIN IMMEDIATE").unwrap();
+    let body = r#"{"type": "remote"}"#;
+    let head = "POST /v1/jobs?lock_timeout=60s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json";
+    let mut connection = served.connect();
+    write!(connection, "{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).unwrap();
+    served.daemon.await_line("waiting for another process");
+
+    served.daemon.signal("TERM");
+    eventually("the daemon to stop listening", || TcpStream::connect(served.address).err());
+    let patience = connection.read_timeout().unwrap();
+    connection.set_read_timeout(Some(Duration::from_millis(500))).unwrap();
+    assert_eq!(connection.peek(&mut [0]).unwrap_err().kind(), ErrorKind::WouldBlock, "the connection stays open");
+    connection.set_read_timeout(patience).unwrap();
+    lock.execute_batch("ROLLBACK").unwrap();
+    assert_eq!(Message::read(&mut BufReader::new(connection)).unwrap().status(), 201);
+    assert!(served.daemon.await_end().success());
 }
 
 #[gate_test]

@@ -127,10 +127,10 @@ impl Http {
         }
     }
 
-    /// Closes every connection. Returns the store that was used for reads, which the caller must close.
-    pub(crate) async fn stop(self) -> Option<Arc<dyn Store>> {
+    /// See [`Server::stop`].
+    pub(crate) async fn stop(self, deadline: impl Future<Output = ()>) -> Option<Arc<dyn Store>> {
         match self.server {
-            Some(server) => Some(server.stop().await),
+            Some(server) => Some(server.stop(deadline).await),
             None => None,
         }
     }

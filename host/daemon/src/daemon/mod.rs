@@ -222,7 +222,7 @@ impl Daemon {
                 _ = self.supervise() => finished.await,
             };
             drop(self.reloader);
-            let reads = self.http.stop().await;
+            let reads = self.http.stop(final_flush(grace_end, &force, Duration::ZERO)).await;
             self.pool.retire(grace_end, &force).await;
             #[cfg(feature = "otlp")]
             if let Some(exporter) = self.exporter {

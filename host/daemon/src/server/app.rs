@@ -11,6 +11,7 @@ use jobq_worker::authorization::DiskSpace;
 use jobq_worker::{Backlog, DeploymentGate, ExternalWorkers, Failures, GateError, Health, Room};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 
 use super::cached::Cached;
 use super::change_notifier::ChangeNotifier;
@@ -67,6 +68,8 @@ pub(super) struct App {
     pub(super) stopping: CancellationToken,
     /// Cancelled when the server stops, which ends long polls and streams.
     pub(super) closing: CancellationToken,
+    /// The requests that wait only for the daemon, and that it answers before it stops.
+    pub(super) working: TaskTracker,
     /// Wakes long polls and streams when the queue changes.
     pub(super) notifier: ChangeNotifier,
     /// The number of jobs in each state. It is cached because counting millions of completed jobs is slow.
@@ -96,6 +99,7 @@ impl App {
             settings: watch::Sender::new(Arc::new(settings)),
             stopping: CancellationToken::new(),
             closing: CancellationToken::new(),
+            working: TaskTracker::new(),
             counts: Cached::default(),
             dead: Cached::default(),
             capacity: Capacity::default(),

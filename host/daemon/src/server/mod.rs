@@ -24,6 +24,7 @@ mod transport;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use jobq_queue::{Store, Timestamp};
@@ -38,6 +39,9 @@ pub use self::request::guard::TIME;
 use self::transport::connections;
 pub use self::transport::tls::Certificate;
 use jobq_config::Settings;
+
+/// How long responses may take to reach their clients when the daemon stops.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
 
 pub(crate) struct Server {
     app: Arc<App>,
@@ -102,12 +106,20 @@ impl Server {
         self.app.stopping.cancel();
     }
 
-    /// Closes every connection within a fraction of a second, whatever the clients do. Returns the store that was used
-    /// for reads, which the caller must close.
-    pub(crate) async fn stop(self) -> Arc<dyn Store> {
+    /// Answers the requests that the daemon is working on, unless `deadline` comes first, and closes every connection.
+    /// A slow client can't delay that. Returns the store that was used for reads, which the caller must close.
+    pub(crate) async fn stop(mut self, deadline: impl Future<Output = ()>) -> Arc<dyn Store> {
         self.begin_shutdown();
         self.app.closing.cancel();
-        _ = self.accepting.await;
+        self.app.working.close();
+        tokio::select! {
+            () = self.app.working.wait() => {}
+            () = deadline => {}
+        }
+        if tokio::time::timeout(SHUTDOWN_TIMEOUT, &mut self.accepting).await.is_err() {
+            self.accepting.abort();
+            _ = self.accepting.await;
+        }
         self.app.reads.clone()
     }
 }

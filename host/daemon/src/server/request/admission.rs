@@ -93,7 +93,7 @@ pub(crate) async fn admit(
         // The store finishes an operation even if the client disconnects. The handler does too, so that it holds the
         // permits until then. Otherwise, a client could bypass the limits by disconnecting.
         Lane::Probe | Lane::Renewal | Lane::Ordinary => {
-            let response = holding(held, handle(app, policy, client, head, body, next));
+            let response = holding((held, app.working.token()), handle(app, policy, client, head, body, next));
             uncancellable::run(response).await.map_err(|_| Problem::aborted())?
         }
         // So does a deployment, unless its token is revoked. A repeat holds its own permits only while it waits.

@@ -40,15 +40,12 @@ const MAX_HEADERS: usize = 64;
 /// The delay after `accept` fails, usually because the process has run out of file descriptors.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// How long responses may take to reach their clients when the daemon stops.
-const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
-
 /// How long the server keeps reading and discarding a client's input before it closes the connection. Closing with
 /// unread input would reset the connection, and the client could lose the response.
 const LINGER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Accepts and serves connections until `stop` is cancelled. A connection uses TLS if `tls` holds a certificate when
-/// the connection is accepted.
+/// Accepts and serves connections until `stop` is cancelled, and then waits for their current requests. Dropping the
+/// future closes them all. A connection uses TLS if `tls` holds a certificate when the connection is accepted.
 pub(crate) async fn accept(
     listener: TcpListener,
     tls: Arc<ArcSwapOption<Certificate>>,
@@ -74,9 +71,7 @@ pub(crate) async fn accept(
         }
     }
     drop(listener);
-    let all = async { while tasks.join_next().await.is_some() {} };
-    // Connections that are still open after the timeout are aborted when `tasks` is dropped.
-    _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, all).await;
+    while tasks.join_next().await.is_some() {}
 }
 
 struct Connection {
