@@ -58,7 +58,8 @@ fn steps_outlast_the_limit_on_writes() {
 
 #[slow_test]
 fn steps_outlast_the_limit_on_follow_ups() {
-    let project = flow(&in_steps(12, "for (let i = 0; i < 1000; i++) ctx.enqueue('unserved', {})"));
+    let work = "for (let i = 0; i < 1000; i++) ctx.enqueue('unserved', {})";
+    let project = flow_with("timeout = '10m'", &in_steps(12, work));
     assert_continues(&project, "follow-up jobs");
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE type = 'unserved'"), 12_000);
 }
