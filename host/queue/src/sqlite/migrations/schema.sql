@@ -162,7 +162,9 @@ CREATE TRIGGER "jobs__check_json" INSTEAD OF INSERT ON "jobs__json" BEGIN
   SELECT RAISE(ABORT, 'malformed JSON')
   FROM (SELECT iif(type IN ('array', 'object'), value, (SELECT value FROM json_tree('[' || new.text || ']') LIMIT 1)) AS json
         FROM json_tree(new.text) LIMIT 1)
-  WHERE json <> new.text AND trim(replace(json, ' ', ''), '[]')
+  -- Only the last comparison is needed. The others are cheaper, and accept what most libraries write.
+  WHERE json <> new.text AND json <> '[' || new.text || ']' AND replace(json, ' ', '') <> replace(new.text, ' ', '')
+  AND trim(replace(json, ' ', ''), '[]')
     <> trim(replace(replace(replace(replace(new.text, ' ', ''), char(9), ''), char(10), ''), char(13), ''), '[]');
 END;
 
