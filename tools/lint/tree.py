@@ -49,8 +49,9 @@ def remove_stale(directory: Path, files: set[Path]) -> None:
             continue
         if copy.is_dir() and not copy.is_symlink():
             remove_stale(path, files)
-            if not any(copy.iterdir()):
-                copy.rmdir()
+            # If a file has replaced the directory, even what is normally kept has to go.
+            if path in files or not any(copy.iterdir()):
+                shutil.rmtree(copy)
         elif path not in files or not is_same_file(CHECKOUT / path, copy):
             copy.unlink()
 
