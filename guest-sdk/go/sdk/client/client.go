@@ -95,7 +95,7 @@ func parseURL(text string) (*url.URL, error) {
 func newHTTPClient(transport http.RoundTripper, connectionLimit int) *http.Client {
 	if transport == nil {
 		transport = &http.Transport{
-			Proxy:                 http.ProxyFromEnvironment,
+			Proxy:                 proxyFor,
 			MaxConnsPerHost:       connectionLimit,
 			MaxIdleConnsPerHost:   maxConnections,
 			IdleConnTimeout:       time.Minute,
@@ -106,6 +106,15 @@ func newHTTPClient(transport http.RoundTripper, connectionLimit int) *http.Clien
 		Transport:     transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
+}
+
+// proxyFor returns the proxy in HTTPS_PROXY if the daemon uses TLS. Plain HTTP never uses a proxy, which could read the
+// token.
+func proxyFor(request *http.Request) (*url.URL, error) {
+	if request.URL.Scheme != "https" {
+		return nil, nil
+	}
+	return http.ProxyFromEnvironment(request)
 }
 
 // String returns the daemon's origin, so that printing a client doesn't reveal its token.
