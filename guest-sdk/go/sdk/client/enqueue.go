@@ -115,22 +115,30 @@ func (c *Client) EnqueueTx(
 	if job.Replace || job.IdempotencyKey != "" {
 		return Enqueued{}, invalid("Replace and IdempotencyKey need the daemon: omit them, or use Enqueue")
 	}
-	queue, err := c.queueIn(ctx, tx)
-	if err != nil {
-		return Enqueued{}, err
+	return write(ctx, c, tx, func(q queue) (Enqueued, error) {
+		if len(job.parents()) == 0 {
+			return q.addJob(ctx, job)
+		}
+		if err := q.checkParents(ctx, job); err != nil {
+			return Enqueued{}, err
+		}
+		return blockingCommit(ctx, q, func() (Enqueued, error) { return q.addJobWithParents(ctx, job) })
+	})
+}
+
+func (q queue) checkParents(ctx context.Context, job newJob) error {
+	if err := q.lock(ctx); err != nil {
+		return err
 	}
-	if len(job.parents()) == 0 {
-		return queue.addJob(ctx, job)
+	for _, parent := range job.parents() {
+		if err := q.checkParent(ctx, parent, slices.Contains(job.After, parent)); err != nil {
+			return err
+		}
 	}
-	return atomically(ctx, queue, func() (Enqueued, error) { return queue.addJobWithParents(ctx, job) })
+	return nil
 }
 
 func (q queue) addJobWithParents(ctx context.Context, job newJob) (Enqueued, error) {
-	for _, parent := range job.parents() {
-		if err := q.checkParent(ctx, parent, slices.Contains(job.After, parent)); err != nil {
-			return Enqueued{}, err
-		}
-	}
 	enqueued, err := q.addJob(ctx, job)
 	if err != nil || !enqueued.Added {
 		return enqueued, err

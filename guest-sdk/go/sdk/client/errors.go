@@ -38,6 +38,7 @@ const (
 	ErrConnectionFailed   Code = "connection_failed"   // No response arrived.
 	ErrUnexpectedResponse Code = "unexpected_response" // Something other than the daemon has responded.
 	ErrQueueNotFound      Code = "queue_not_found"     // The transaction's database lacks the queue's tables.
+	ErrUnsafeConnection   Code = "unsafe_connection"   // The SQLite connection needs the setting in the hint.
 )
 
 // Error describes a failed call. A call can also return a [JobFailedError], the context's error from [Client.Wait], or

@@ -2,7 +2,9 @@ package client
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -94,28 +96,87 @@ func (c *Client) SignalTx(ctx context.Context, tx Tx, to Recipient, name string,
 	if err != nil {
 		return SentSignal{}, err
 	}
-	queue, err := c.queueIn(ctx, tx)
-	if err != nil {
-		return SentSignal{}, err
-	}
-	return atomically(ctx, queue, func() (SentSignal, error) { return queue.addSignal(ctx, signal) })
+	return write(ctx, c, tx, func(q queue) (SentSignal, error) { return q.addSignal(ctx, signal) })
 }
 
 func (q queue) addSignal(ctx context.Context, signal newSignal) (SentSignal, error) {
 	if signal.ID == "" {
-		var err error
+		err := q.lock(ctx)
+		if err != nil {
+			return SentSignal{}, err
+		}
 		if signal.ID, err = q.findRecipient(ctx, signal); err != nil {
 			return SentSignal{}, err
 		}
 	}
-	s := q.statement()
-	added, err := s.run(ctx, fmt.Sprintf(`INSERT INTO {signals} (seq, name, value)
-		VALUES ((SELECT seq FROM {jobs} WHERE id = %s), %s, %s) ON CONFLICT DO NOTHING RETURNING 'added'`,
-		s.text(signal.ID), s.text(signal.Name), s.json(signal.Value, "json")))
+	insert := q.insertSignalOnSQLite
+	if q.isPostgres {
+		insert = q.insertSignalOnPostgres
+	}
+	isAdded, err := insert(ctx, signal)
 	if err != nil {
 		return SentSignal{}, refusalOf(err, signal.Name)
 	}
-	return SentSignal{ID: signal.ID, Duplicate: added == ""}, nil
+	return SentSignal{ID: signal.ID, Duplicate: !isAdded}, nil
+}
+
+// signalInsert takes SQL expressions.
+func signalInsert(id, name, value string) string {
+	return fmt.Sprintf(`INSERT INTO {signals} (seq, name, value)
+		VALUES ((SELECT seq FROM {jobs} WHERE id = %s), %s, %s) ON CONFLICT DO NOTHING`, id, name, value)
+}
+
+func (q queue) insertSignalOnSQLite(ctx context.Context, signal newSignal) (bool, error) {
+	s := q.statement()
+	insert := signalInsert(s.text(signal.ID), s.text(signal.Name), s.json(signal.Value, "json"))
+	added, err := s.run(ctx, insert+` RETURNING 'added'`)
+	return added != "", err
+}
+
+// insertSignalOnPostgres catches a refusal in the server, so that it doesn't abort the transaction. Rolling back to a
+// savepoint would also undo what other goroutines have run.
+//
+// A DO block has neither parameters nor a result. So it has literals, and leaves its outcome in a setting of the
+// transaction, under the id of the call.
+func (q queue) insertSignalOnPostgres(ctx context.Context, signal newSignal) (bool, error) {
+	const outcomes = `CAST(coalesce(nullif(current_setting('jobq.signals', true), ''), '{}') AS jsonb)`
+	call := rand.Text()
+	var refusals []string
+	for _, refusal := range signalRefusals {
+		refusals = append(refusals, refusal.message)
+	}
+	value := `CAST(` + literal(string(signal.Value)) + ` AS json)`
+	_, err := q.statement().run(ctx, `DO $$ DECLARE outcome text; BEGIN
+		BEGIN
+			`+signalInsert(literal(signal.ID), literal(signal.Name), value)+`;
+			outcome := CAST(FOUND AS text);
+		EXCEPTION WHEN OTHERS THEN
+			IF SQLERRM !~ '`+strings.Join(refusals, "|")+`' THEN RAISE; END IF;
+			outcome := SQLERRM;
+		END;
+		PERFORM set_config('jobq.signals', CAST(`+outcomes+` || jsonb_build_object('`+call+`', outcome) AS text), true);
+	END $$`)
+	if err != nil {
+		return false, err
+	}
+
+	s := q.statement()
+	id := s.text(call)
+	outcome, err := s.run(ctx, `WITH earlier AS MATERIALIZED (SELECT `+outcomes+` AS outcomes)
+		SELECT outcomes ->> `+id+` FROM earlier
+		WHERE set_config('jobq.signals', CAST(outcomes - `+id+` AS text), true) IS NOT NULL`)
+	if err != nil {
+		return false, err
+	}
+	if outcome != "true" && outcome != "false" {
+		return false, errors.New(outcome)
+	}
+	return outcome == "true", nil
+}
+
+// literal returns a PostgreSQL expression for text. No driver or setting can misread hexadecimal digits.
+func literal(text string) string {
+	return fmt.Sprintf(`convert_from(decode('%x', 'hex'), 'UTF8')`, text)
 }
 
 // findRecipient returns the id of the job that the key addresses. It fails if the signal could also be meant for that

@@ -8,13 +8,16 @@ import (
 	"strings"
 )
 
-// Tx is your open transaction on the queue's database. Get one from [SQL] or [Pgx], and don't use the transaction in
-// another goroutine during a call.
+// Tx is your open transaction on the queue's database. Get one from [SQL] or [Pgx], and let each call return before
+// you commit.
 //
-// The client never commits or rolls back. The transaction stays usable if a job or a signal is refused. Roll it back
-// after [ErrQueueNotFound], [ErrForbidden], or an error that isn't an [*Error].
+// The transaction stays usable if a job or a signal is refused. Roll it back after [ErrQueueNotFound], [ErrForbidden],
+// or an error that isn't an [*Error]. If such an error could leave the transaction with part of its rows, its commit
+// fails.
 type Tx struct {
 	query func(ctx context.Context, sql string, arguments []any) (string, error)
+	// Only SQLite needs this.
+	rollback func() error
 	// If false, the database may be SQLite or PostgreSQL.
 	isPostgres bool
 }
@@ -23,6 +26,7 @@ type Tx struct {
 type SQLTx interface {
 	QueryContext(ctx context.Context, query string, arguments ...any) (*sql.Rows, error)
 	Commit() error
+	Rollback() error
 }
 
 // SQL wraps a transaction of [database/sql], with any driver for SQLite or PostgreSQL.
@@ -35,7 +39,7 @@ func SQL(tx SQLTx) Tx {
 		defer rows.Close()
 		return firstValue(rows)
 	}
-	return Tx{query: query}
+	return Tx{query: query, rollback: tx.Rollback}
 }
 
 // PgxTx is the part of pgx.Tx that identifies it. A connection or a pool doesn't fit, because it has no Commit.
@@ -114,36 +118,6 @@ func (c *Client) queueIn(ctx context.Context, tx Tx) (queue, error) {
 		return queue{Tx: tx, prefix: `"` + c.schema + `"."` + c.table}, nil
 	}
 	return queue{Tx: tx, prefix: `"` + c.table}, nil
-}
-
-// atomically undoes the statements of body if it fails, which also makes a PostgreSQL transaction usable again.
-func atomically[T any](ctx context.Context, q queue, body func() (T, error)) (T, error) {
-	var none T
-	if !q.isPostgres {
-		// This takes the write lock. SQLite doesn't wait for it once a transaction has read.
-		if _, err := q.statement().run(ctx, `INSERT INTO {jobs} (type) SELECT NULL WHERE false`); err != nil {
-			return none, err
-		}
-	}
-	if _, err := q.query(ctx, `SAVEPOINT jobq`, nil); err != nil {
-		return none, err
-	}
-	result, failure := body()
-
-	// A cancelled context must not leave the statements half applied.
-	ctx = context.WithoutCancel(ctx)
-	if failure != nil {
-		if _, err := q.query(ctx, `ROLLBACK TO SAVEPOINT jobq`, nil); err != nil {
-			return none, errors.Join(failure, err)
-		}
-	}
-	if _, err := q.query(ctx, `RELEASE SAVEPOINT jobq`, nil); err != nil {
-		return none, err
-	}
-	if failure != nil {
-		return none, failure
-	}
-	return result, nil
 }
 
 // statement builds one statement for either database. Its methods return SQL expressions.

@@ -111,7 +111,8 @@ func open(t *testing.T, driver, source string) *sql.DB {
 
 // The manual quotes this function and the next two.
 func openModernc(path string) (*sql.DB, error) {
-	db, err := sql.Open("sqlite", path+"?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=wal_autocheckpoint(0)")
+	db, err := sql.Open("sqlite", path+"?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=wal_autocheckpoint(0)"+
+		"&_pragma=synchronous(FULL)")
 	return db, err
 }
 
@@ -125,7 +126,7 @@ func init() {
 }
 
 func openMattn(path string) (*sql.DB, error) {
-	db, err := sql.Open("sqlite3-jobq", path+"?_txlock=immediate&_busy_timeout=10000")
+	db, err := sql.Open("sqlite3-jobq", path+"?_txlock=immediate&_busy_timeout=10000&_sync=FULL")
 	return db, err
 }
 
@@ -182,7 +183,7 @@ func TestTheManualsSettingsReachEveryPooledConnection(t *testing.T) {
 			connection, err := db.Conn(t.Context())
 			must(t, err)
 			defer connection.Close()
-			for pragma, expected := range map[string]int{"wal_autocheckpoint": 0, "busy_timeout": 10000} {
+			for pragma, expected := range map[string]int{"wal_autocheckpoint": 0, "busy_timeout": 10000, "synchronous": 2} {
 				var value int
 				must(t, connection.QueryRowContext(t.Context(), "PRAGMA "+pragma).Scan(&value))
 				if value != expected {
