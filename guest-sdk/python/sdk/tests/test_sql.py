@@ -99,10 +99,11 @@ class SqliteTest(DaemonTest):
             try:
                 await db.execute("CREATE TEMPORARY TABLE beside (number integer)")
                 call = asyncio.create_task(client.enqueue_many(jobs, connection=db))
-                # The two take turns on the connection, so the call is in the middle of its inserts after this.
+                # This lets the call begin.
+                await asyncio.sleep(0)
+                self.assertTrue(call.cancel())
                 for number in range(10):
                     await db.execute(f"INSERT INTO beside VALUES ({number})")
-                self.assertTrue(call.cancel())
                 with self.assertRaises(asyncio.CancelledError):
                     await call
                 await db.commit()

@@ -1,6 +1,7 @@
 """The SQL for jobs and signals, without I/O: generators yield each statement, and are sent the rows it returns."""
 
 import re
+import uuid
 from collections.abc import Generator, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, TypeVar
@@ -56,8 +57,13 @@ class Table:
 
 
 class Statements:
-    def __init__(self, dialect: Dialect, table: Table) -> None:
+    def __init__(self, dialect: Dialect, table: Table, is_shared: bool = False) -> None:
+        """Serves one call. `is_shared` is whether other threads or tasks may use the connection during that call."""
         self._is_sqlite = dialect == "sqlite"
+        self._is_shared = is_shared
+        self._added_ids: list[str] = []
+        self.is_half_done = False
+        """Whether the call has failed on a shared SQLite connection, and couldn't undo its statements."""
         prefix = "" if self._is_sqlite else f'"{table.schema}".'
         self._jobs, self._after = f'{prefix}"{table.name}"', f'{prefix}"{table.name}__after"'
         self._signals = f'{prefix}"{table.name}__signals"'
@@ -79,6 +85,13 @@ class Statements:
         """Inserts a signal. The caller's transaction, if there is one, stays usable even if the signal is refused."""
         return self._requiring_queue(self._atomically(self._add_signal(signal)))
 
+    def lock(self) -> Script[None]:
+        """Takes SQLite's write lock, without changing anything."""
+        return self._requiring_queue(self._write_nothing())
+
+    def _write_nothing(self) -> Script[None]:
+        yield f"INSERT INTO {self._jobs} (type) SELECT NULL WHERE false", {}
+
     def _requiring_queue(self, script: Script[T]) -> Script[T]:
         try:
             return (yield from script)
@@ -94,8 +107,7 @@ class Statements:
     def _atomically(self, script: Script[T]) -> Script[T]:
         """Undoes `script` if it is interrupted or the database fails.
 
-        A rollback also undoes what the caller's other tasks have run meanwhile. So `script` must raise a refusal before
-        it has written anything, and without aborting the transaction.
+        `script` must raise a refusal before it has written anything, and without aborting the transaction.
         """
         begin, commit = "SAVEPOINT jobq", "RELEASE SAVEPOINT jobq"
         rollback = ["ROLLBACK TO SAVEPOINT jobq", commit]
@@ -104,8 +116,11 @@ class Statements:
         if self._is_sqlite:
             # The sqlite3 module begins its implicit transaction only before a write. Without one, the savepoint would
             # be the outermost transaction, and releasing it would commit.
-            yield f"INSERT INTO {self._jobs} (type) SELECT NULL WHERE false", {}
+            yield from self._write_nothing()
         elif (yield from _is_in_postgres_transaction()):
+            if self._is_shared:
+                # The rollback also undoes what other tasks have run, so the rest must not be committed.
+                rollback.append(_failing_commit())
             # A leftover savepoint is harmless, but rolling back to a missing one would abort the caller's transaction.
             cleanup = []
         else:
@@ -124,12 +139,25 @@ class Statements:
             if isinstance(error, ApiError):
                 undo = [commit]
             try:
-                for statement in undo:
-                    yield statement, {}
+                if self._is_sqlite and self._is_shared and undo is rollback:
+                    yield from self._delete_added(error)
+                else:
+                    for statement in undo:
+                        yield statement, {}
             except Exception:
                 pass  # The transaction or the connection is already gone, and the first error says why.
             raise error
         return result
+
+    def _delete_added(self, error: BaseException) -> Script[None]:
+        """Undoes the call on SQLite, and spares what other threads have run."""
+        self.is_half_done = True
+        # After an interruption, the last insert may or may not have run.
+        if isinstance(error, JobqError) or hasattr(error, "sqlite_errorcode"):
+            for id in reversed(self._added_ids):
+                yield f"DELETE FROM {self._jobs} WHERE id = :id", {"id": id}
+            yield "RELEASE SAVEPOINT jobq", {}
+            self.is_half_done = False
 
     def _add_all(self, jobs: Sequence[NewJob]) -> Script[list[Enqueued]]:
         yield from self._check_parents(jobs)
@@ -138,6 +166,7 @@ class Statements:
         for job in jobs:
             result = yield from self._add(job)
             if result.added:
+                self._added_ids.append(result.id)
                 parents = {refs.get(parent, parent): any_end for parent, any_end in job.parents()}
                 for parent, any_end in parents.items():
                     yield from self._add_dependency(result.id, parent, any_end)
@@ -306,6 +335,15 @@ def _is_in_postgres_transaction() -> Script[bool]:
     yield "SELECT set_config('jobq.in_transaction', 'yes', true)", {}
     rows = yield "SELECT current_setting('jobq.in_transaction', true)", {}
     return bool(rows[0][0] == "yes")
+
+
+def _failing_commit() -> str:
+    """Returns a statement that makes PostgreSQL's commit fail, because a commit runs the query of each held cursor.
+
+    Leaving the transaction aborted wouldn't do, because most drivers then report a commit as successful.
+    """
+    failing = "SELECT CAST(concat('jobq: a call has failed, so roll back') AS integer)"
+    return f"DECLARE jobq_{uuid.uuid4().hex} CURSOR WITH HOLD FOR {failing}"
 
 
 def _signal_refusal(error: Exception, name: str) -> ApiError | None:

@@ -1,0 +1,63 @@
+"""Keeps other threads and tasks off a psycopg connection for a whole call.
+
+psycopg takes the connection's `lock` around each statement, commit and rollback. The lock isn't reentrant, so while a
+call holds it, the connection has a stand-in that lets the call's own statements pass.
+"""
+
+import asyncio
+import threading
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager
+from typing import Any
+
+
+class _HeldLock:
+    def __init__(self, lock: Any, identify: Callable[[], object]) -> None:
+        """`identify` returns the current thread or task."""
+        self.original = lock
+        self._identify = identify
+        self._holder = identify()
+
+    def __enter__(self) -> None:
+        if self._identify() != self._holder:
+            self.original.acquire()
+
+    def __exit__(self, *_: object) -> None:
+        if self._identify() != self._holder:
+            self.original.release()
+
+    async def __aenter__(self) -> None:
+        if self._identify() != self._holder:
+            await self.original.acquire()
+
+    async def __aexit__(self, *_: object) -> None:
+        self.__exit__()
+
+
+@contextmanager
+def holding(connection: Any) -> Iterator[None]:
+    lock = _original_lock(connection)
+    with lock, _standing_in(connection, _HeldLock(lock, threading.get_ident)):
+        yield
+
+
+@asynccontextmanager
+async def holding_async(connection: Any) -> AsyncIterator[None]:
+    lock = _original_lock(connection)
+    async with lock:
+        with _standing_in(connection, _HeldLock(lock, asyncio.current_task)):
+            yield
+
+
+def _original_lock(connection: Any) -> Any:
+    lock = connection.lock
+    return lock.original if isinstance(lock, _HeldLock) else lock
+
+
+@contextmanager
+def _standing_in(connection: Any, held: _HeldLock) -> Iterator[None]:
+    try:
+        connection.lock = held
+        yield
+    finally:
+        connection.lock = held.original
