@@ -277,6 +277,22 @@ describe('pg', () => {
     }
   })
 
+  test('a commit fails while a call has added only some of its jobs', async () => {
+    await executeAsOwner(`
+      CREATE FUNCTION skip() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+      CREATE TRIGGER skip BEFORE INSERT ON jobq.jobs FOR EACH ROW WHEN (new.type = 'skipped') EXECUTE FUNCTION skip()`)
+    await connection.query('BEGIN')
+    await assert.rejects(offline.enqueueMany([{ type: 'half' }, { type: 'skipped' }], { connection }), /a trigger skips/)
+    await assert.rejects(connection.query('COMMIT'), /a call has failed or is still running/)
+
+    await connection.query('BEGIN')
+    const adding = assert.rejects(offline.enqueueMany(Array(20).fill({ type: 'half' }), { connection }), /await the call/)
+    for (let turn = 0; turn < 10; turn++) await connection.query('SELECT 1')
+    await assert.rejects(connection.query('COMMIT'), /a call has failed or is still running/)
+    await adding
+    assert.deepEqual((await connection.query("SELECT id FROM jobq.jobs WHERE type = 'half'")).rows, [])
+  })
+
   test('several jobs are added neither without a transaction nor after its end', async () => {
     const jobs = [{ type: 'stray' }, { type: 'stray' }]
     await assert.rejects(offline.enqueueMany(jobs, { connection }), /need an open transaction/)

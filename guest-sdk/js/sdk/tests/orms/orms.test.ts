@@ -3,15 +3,17 @@
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
-import { after, before, describe, test } from 'node:test'
+import { after, before, describe, test, type TestContext } from 'node:test'
 
 import Database from 'better-sqlite3'
 import pg from 'pg'
 
 import type { Enqueued, SentSignal } from '../../src/api.js'
+import { driverOf } from '../../src/client/sql/drivers.js'
 import { BadRequest, Client, JobFinished, NotFound } from '../../src/index.js'
-import { Daemon, reservePort, WAIT_TIMEOUT } from '../daemon.js'
+import { Daemon, reservePort, WAIT_TIMEOUT, waitUntil } from '../daemon.js'
 import { startPostgres } from '../postgres.js'
+import { watchSyncsOfLog } from '../syncs.js'
 import { type Application, ON_POSTGRES, ON_SQLITE } from './orms.js'
 
 /** It can't reach any daemon. */
@@ -241,6 +243,80 @@ function ormTests(fixture: () => Fixture, open: (address: string) => Application
   })
 }
 
+function sqliteTests(fixture: () => Fixture, open: (address: string) => Application, isSynchronous: boolean) {
+  /** Runs a statement in a transaction of its own, the way the client does. */
+  const query = (app: Application, text: string) =>
+    app.transaction<any[]>(function* (connection) {
+      return yield driverOf(connection).run({ text }, 'sqlite')
+    })
+
+  test('the connection syncs its commits again after its first call', async (t) => {
+    const app = open(fixture().address)
+    t.after(() => app.close())
+    await app.transaction(function* (connection) {
+      yield offline.enqueue('work', {}, { connection })
+    })
+    await waitUntil('the level is FULL', async () => Number((await query(app, 'PRAGMA synchronous'))[0].synchronous) === 2)
+  })
+
+  test('the commit of the first call is synced', async (t) => {
+    const app = open(fixture().address)
+    t.after(() => app.close())
+    let syncs = 0
+    await app.transaction(function* (connection) {
+      yield offline.enqueue('work', {}, { connection })
+      t.after(watchSyncsOfLog(fixture().address, () => syncs++))
+    })
+    await waitUntil('the log is synced', () => syncs > 0)
+  })
+
+  /** Returns a connection to the database, which has these triggers until the end of the test. */
+  function withTriggers(t: TestContext, triggers: Record<string, string>) {
+    const owner = new Database(fixture().address, { timeout: WAIT_TIMEOUT })
+    for (const [name, event] of Object.entries(triggers)) {
+      owner.exec(`CREATE TRIGGER ${name} ${event} BEGIN SELECT RAISE(ABORT, 'the trigger has failed'); END`)
+      t.after(() => owner.exec(`DROP TRIGGER ${name}`))
+    }
+    t.after(() => owner.close())
+    return owner
+  }
+
+  const failing = "BEFORE INSERT ON jobs WHEN new.type = 'failing'"
+
+  test('a call that fails adds nothing, and spares what runs beside it', async (t) => {
+    const owner = withTriggers(t, { failing })
+    const app = open(fixture().address)
+    t.after(() => app.close())
+    const key = randomUUID()
+    const orders = Array.from({ length: 30 }, () => randomUUID())
+    const jobs = [{ type: 'half', key, ref: 'first' }, { type: 'half', after: ['first'] }, { type: 'failing' }]
+    const kept = await app.transaction<Enqueued>(function* (connection: any, addOrder) {
+      async function addOrders() {
+        for (const order of orders) await addOrder(order)
+      }
+      const fail = () => offline.enqueueMany(jobs, { connection })
+      const addSameKey = () => offline.enqueue('half', {}, { connection, key })
+      if (!isSynchronous) return (yield Promise.all([assert.rejects(async () => fail()), addSameKey(), addOrders()]))[1]
+      for (const order of orders) addOrder(order)
+      assert.throws(fail)
+      return addSameKey()
+    })
+    assert.deepEqual(owner.prepare("DELETE FROM jobs WHERE type = 'half' RETURNING id").pluck().all(), [kept.id])
+    for (const order of orders) assert.equal(await fixture().hasOrder(order), true)
+  })
+
+  test('the commit fails if a call cannot be undone', async (t) => {
+    const owner = withTriggers(t, { failing, keeping: "BEFORE DELETE ON jobs WHEN old.type = 'kept'" })
+    const app = open(fixture().address)
+    t.after(() => app.close())
+    const committing = app.transaction(function* (connection) {
+      yield* errorOf(() => offline.enqueueMany([{ type: 'kept' }, { type: 'failing' }], { connection }))
+    })
+    await assert.rejects(committing)
+    assert.deepEqual(owner.prepare("SELECT id FROM jobs WHERE type = 'kept'").all(), [])
+  })
+}
+
 for (const [database, start, orms] of [
   ['PostgreSQL', postgresFixture, ON_POSTGRES],
   ['SQLite', sqliteFixture, ON_SQLITE],
@@ -253,7 +329,10 @@ for (const [database, start, orms] of [
     after(() => fixture.close())
 
     for (const [name, open] of Object.entries(orms)) {
-      describe(name, () => ormTests(() => fixture, open, open === ON_SQLITE.Drizzle))
+      describe(name, () => {
+        ormTests(() => fixture, open, open === ON_SQLITE.Drizzle)
+        if (orms === ON_SQLITE) sqliteTests(() => fixture, open, open === ON_SQLITE.Drizzle)
+      })
     }
   })
 }

@@ -2,7 +2,10 @@
 
 import { setImmediate } from 'node:timers/promises'
 
-/** @typedef {{ text: string, values?: unknown[], needsLiterals?: boolean }} Statement with `?` for each value */
+/**
+ * Its text has `?` for each value.
+ * @typedef {{ text: string, values?: unknown[], needsLiterals?: boolean, returnsNothing?: boolean }} Statement
+ */
 
 /** @typedef {'sqlite' | 'postgres'} Database */
 
@@ -12,6 +15,23 @@ import { setImmediate } from 'node:timers/promises'
  * @property {boolean} [isSynchronous] whether its callers may need the result at once
  * @property {(statement: Statement, database?: Database) => any[] | PromiseLike<any[]>} run returns the rows
  * @property {<T>(body: () => T) => T} [atomically] runs several statements in a transaction or savepoint
+ * @property {object} connection what the application has passed
+ * @property {() => Underlying | Promise<Underlying>} [underlying] only for SQLite
+ */
+
+/**
+ * The SQLite connection beneath a transaction.
+ * @typedef {object} Underlying
+ * @property {object} identity an object that never stands for another connection
+ * @property {Handle} [handle] missing if the library offers none
+ */
+
+/**
+ * Reaches a SQLite connection even after its transaction has ended.
+ * @typedef {object} Handle
+ * @property {object} owner the same for all transactions of the connection
+ * @property {boolean} isSynchronous
+ * @property {(sql: string) => unknown} execute
  */
 
 /**
@@ -30,19 +50,44 @@ import { setImmediate } from 'node:timers/promises'
  */
 
 /**
- * How to recognize each ORM, tell its transactions from its pools, and run a statement.
- * @type {{ method: string, isTransaction(tx: any): boolean, query(tx: any, sql: string): any }[]}
+ * How to recognize each ORM, tell its transactions from its pools, run a statement, and find its SQLite connection.
+ * @type {{
+ *   method: string,
+ *   isTransaction(tx: any): boolean,
+ *   query(tx: any, sql: string, returnsNothing?: boolean): any,
+ *   underlying?(tx: any): Underlying | Promise<Underlying>,
+ * }[]}
  */
 const ORMS = [
   // Prisma 7. Prisma 8 can't run a statement without the name and type of each column of its result.
-  { method: '$queryRawUnsafe', isTransaction: (tx) => !tx.$connect, query: queryWithPrisma },
+  {
+    method: '$queryRawUnsafe',
+    isTransaction: (tx) => !tx.$connect,
+    query: queryWithPrisma,
+    underlying: beneathPrisma,
+  },
   // Kysely
-  { method: 'executeQuery', isTransaction: (tx) => tx.isTransaction, query: (tx, sql) => tx.executeQuery(raw(sql)) },
+  {
+    method: 'executeQuery',
+    isTransaction: (tx) => tx.isTransaction,
+    query: (tx, sql) => tx.executeQuery(raw(sql)),
+    underlying: beneathKysely,
+  },
   // Knex
-  { method: 'raw', isTransaction: (tx) => tx.isTransaction, query: (tx, sql) => tx.raw(sql) },
+  {
+    method: 'raw',
+    isTransaction: (tx) => tx.isTransaction,
+    query: (tx, sql) => tx.raw(sql),
+    underlying: async (tx) => beneath(tx, await tx.client?.acquireConnection?.()),
+  },
   // Drizzle on PostgreSQL, and on SQLite
   { method: 'execute', isTransaction: (tx) => 'rollback' in tx, query: (tx, sql) => tx.execute(sql) },
-  { method: 'all', isTransaction: (tx) => 'rollback' in tx, query: (tx, sql) => tx.all(sql) },
+  {
+    method: 'all',
+    isTransaction: (tx) => 'rollback' in tx,
+    query: (tx, sql, returnsNothing) => (returnsNothing ? tx.run(sql) : tx.all(sql)),
+    underlying: (tx) => beneath(tx, tx.session?.client),
+  },
 ]
 
 /** @param {any} connection */
@@ -88,20 +133,59 @@ export function driverOf(connection) {
         `Prisma 7 passes to your callback, not ${connection?.constructor?.name ?? connection}`,
     )
   }
-  return { isSynchronous: !isAsynchronous(connection), run: ormRunner((sql) => orm.query(connection, sql)) }
+  return {
+    connection,
+    isSynchronous: !isAsynchronous(connection),
+    run: ormRunner((sql, returnsNothing) => orm.query(connection, sql, returnsNothing)),
+    underlying: () => orm.underlying?.(connection) ?? { identity: connection },
+  }
+}
+
+/**
+ * @param {object} tx
+ * @param {any} database what the ORM runs `tx` on, which may belong to another library than better-sqlite3
+ * @returns {Underlying}
+ */
+function beneath(tx, database) {
+  if (!isSqlite(database)) return { identity: tx }
+  return { identity: database, handle: { owner: database, isSynchronous: true, execute: (sql) => database.exec(sql) } }
+}
+
+/**
+ * @param {any} tx
+ * @returns {Promise<Underlying>}
+ */
+async function beneathKysely(tx) {
+  const owner = await tx.getExecutor?.().provideConnection(async (/** @type {unknown} */ connection) => connection)
+  if (!owner) return { identity: tx }
+  return { identity: owner, handle: { owner, isSynchronous: false, execute: (sql) => owner.executeQuery(raw(sql)) } }
+}
+
+/**
+ * A Prisma client has one connection to SQLite, but replaces it after `$disconnect`.
+ * @param {any} tx
+ * @returns {Underlying}
+ */
+function beneathPrisma(tx) {
+  const owner = tx._originalClient
+  if (!owner?.$connect) return { identity: tx }
+  return { identity: tx, handle: { owner, isSynchronous: false, execute: (sql) => owner.$queryRawUnsafe(sql) } }
 }
 
 /** @type {(database: any) => Driver} */
 const sqliteDriver = (database) => ({
+  connection: database,
   database: 'sqlite',
   isSynchronous: true,
   run: ({ text, values = [] }) => database.prepare(text).all(values),
   // Inside the caller's transaction, this is a savepoint.
   atomically: (body) => database.transaction(body).immediate(),
+  underlying: () => beneath(database, database),
 })
 
 /** @type {(client: any) => Driver} */
 const pgDriver = (client) => ({
+  connection: client,
   database: 'postgres',
   async run(statement) {
     if (statement.needsLiterals) return (await client.query(withLiterals(statement, 'postgres'))).rows
@@ -114,12 +198,12 @@ const pgDriver = (client) => ({
 
 /**
  * Values are written as literals, because not every ORM accepts parameters without its own template tag.
- * @param {(sql: string) => any} query returns rows, an object with `rows`, or a promise of either
+ * @param {(sql: string, returnsNothing?: boolean) => any} query returns rows, an object with `rows`, or a promise
  * @returns {Driver['run']}
  */
 function ormRunner(query) {
   return (statement, database) => {
-    const result = query(withLiterals(statement, database))
+    const result = query(withLiterals(statement, database), statement.returnsNothing)
     return typeof result.then === 'function' ? result.then(rowsOf) : rowsOf(result)
   }
 }
@@ -136,7 +220,7 @@ async function queryWithPrisma(tx, sql) {
 }
 
 /** @param {any} result */
-const rowsOf = (result) => (Array.isArray(result) ? result : result.rows)
+const rowsOf = (result) => (Array.isArray(result) ? result : (result.rows ?? []))
 
 /**
  * Kysely's `CompiledQuery.raw`.

@@ -1,5 +1,7 @@
 // The SQL that enqueues jobs.
 
+import { randomUUID } from 'node:crypto'
+
 import { JobqError } from '../../errors.js'
 import { milliseconds } from '../../values/duration.js'
 import { refusal } from '../refusals.js'
@@ -19,7 +21,9 @@ const MAX_TRIES = 10
 export const UNFINISHED = "status IN ('pending', 'running', 'failed')"
 
 /**
- * Adds jobs in order. A missing or failed parent is detected before the first write.
+ * Adds jobs in order, all or none. A missing or failed parent is detected before the first write.
+ *
+ * It never rolls back to a savepoint, which would also undo the statements that the caller has run concurrently.
  * @param {Dialect} dialect
  * @param {EncodedJob[]} jobs
  * @returns {Script<Enqueued[]>}
@@ -28,7 +32,9 @@ export function* addJobs(dialect, jobs) {
   const isOneWrite = jobs.length <= 1 && jobs.every(({ parents }) => parents.length === 0)
   try {
     if (dialect.isPostgres && !isOneWrite) return yield* addInOneTransaction(dialect, jobs)
-    return yield* addAll(dialect, jobs, 'true')
+    yield* checkParents(dialect, jobs)
+    if (isOneWrite || dialect.isAtomic) return yield* addAll(dialect, jobs, 'true')
+    return yield* addOrDelete(dialect, jobs)
   } catch (error) {
     const grants =
       `INSERT on the job's columns and SELECT (id, type, status, unique_key, unique_until) on ` +
@@ -38,13 +44,56 @@ export function* addJobs(dialect, jobs) {
 }
 
 /**
+ * SQLite undoes only the statement that has failed, so this deletes the jobs of the earlier ones.
+ * @param {Dialect} dialect
+ * @param {EncodedJob[]} jobs
+ * @returns {Script<Enqueued[]>}
+ */
+function* addOrDelete(dialect, jobs) {
+  /** @type {Enqueued[]} */
+  const results = []
+  try {
+    return yield* addAll(dialect, jobs, 'true', results)
+  } catch (error) {
+    try {
+      for (const { id } of results.filter(({ added }) => added).reverse()) {
+        yield { text: `DELETE FROM ${dialect.table()} WHERE id = ? RETURNING 1`, values: [id] }
+      }
+    } catch {
+      yield* rollBack()
+    }
+    throw error
+  }
+}
+
+/**
+ * Ends the caller's transaction, so that its commit fails.
+ * @returns {Script<void>}
+ */
+function* rollBack() {
+  try {
+    yield { text: 'ROLLBACK', returnsNothing: true }
+  } catch {
+    // The transaction is already gone, and the first error says why.
+  }
+}
+
+/**
  * Several writes need one transaction. Without the guard, those after a ROLLBACK would commit on their own.
+ *
+ * A commit fails while the call has written only part of its rows: PostgreSQL runs the query of a held cursor when its
+ * transaction commits, and this query fails.
  * @param {Dialect} dialect
  * @param {EncodedJob[]} jobs
  * @returns {Script<Enqueued[]>}
  */
 function* addInOneTransaction(dialect, jobs) {
   const id = yield* transactionId()
+  yield* checkTransaction(id)
+  yield* checkParents(dialect, jobs)
+  const cursor = `"jobq_${randomUUID()}"`
+  const failing = "SELECT CAST(concat('jobq: a call has failed or is still running, so roll back') AS integer)"
+  yield { text: `DECLARE ${cursor} CURSOR WITH HOLD FOR ${failing}` }
   let results
   try {
     results = yield* addAll(dialect, jobs, `txid_current() = ${id}`)
@@ -54,6 +103,7 @@ function* addInOneTransaction(dialect, jobs) {
     throw error
   }
   yield* checkTransaction(id)
+  yield { text: `CLOSE ${cursor}` }
   return results
 }
 
@@ -73,15 +123,15 @@ function* checkTransaction(id) {
  * @param {Dialect} dialect
  * @param {EncodedJob[]} jobs
  * @param {string} guard a condition without which no job is inserted
+ * @param {Enqueued[]} [results] gets the outcome of each job as soon as its row is written
  * @returns {Script<Enqueued[]>}
  */
-function* addAll(dialect, jobs, guard) {
-  yield* checkParents(dialect, jobs)
+function* addAll(dialect, jobs, guard, results = []) {
   /** @type {Map<string | undefined, string>} */
   const idsByRef = new Map()
-  const results = []
   for (const job of jobs) {
     const result = yield* addJob(dialect, job, guard)
+    results.push(result)
     for (const { name, anyEnd } of result.added ? job.parents : []) {
       yield {
         text: `INSERT INTO ${dialect.table('__after')} (seq, parent, any_end)
@@ -91,7 +141,6 @@ function* addAll(dialect, jobs, guard) {
       }
     }
     idsByRef.set(job.options.ref, result.id)
-    results.push(result)
   }
   return results
 }

@@ -2,12 +2,14 @@
 // share it. This module runs scripts, and hides the differences between the databases from them.
 
 import { JobqError } from '../../errors.js'
+import { checkSqlite } from './sqlite.js'
 
 /** @import { Database, Driver, Statement } from './drivers.js' */
 
 /**
+ * A script may also yield a promise of an array, to wait for it.
  * @template Result
- * @typedef {Generator<Statement, Result, any[]>} Script
+ * @typedef {Generator<Statement | Promise<unknown[]>, Result, any[]>} Script
  */
 
 /** @typedef {{ schema: string, table: string }} Queue */
@@ -15,6 +17,7 @@ import { JobqError } from '../../errors.js'
 /**
  * @typedef {object} Dialect
  * @property {boolean} isPostgres
+ * @property {boolean} isAtomic whether the driver undoes a script that fails
  * @property {(suffix?: string) => string} table returns the quoted name of the table of jobs, or of another one
  * @property {string} now the current time, in milliseconds since 1970
  * @property {(milliseconds: string) => string} time converts an expression to the type of time columns
@@ -32,33 +35,75 @@ import { JobqError } from '../../errors.js'
  */
 export function runScript(driver, queue, createScript) {
   let { database } = driver
-  function* main() {
-    database ??= yield* askForDatabase()
-    return yield* createScript(database === 'sqlite' ? sqlite(queue) : postgres(queue))
-  }
-  const script = main()
 
-  /** @type {(next: IteratorResult<Statement, Result>) => Result | Promise<Result>} */
-  function advance(next) {
+  /** @returns {Script<Dialect>} */
+  function* prepare() {
+    database ??= yield* askForDatabase()
+    if (database === 'postgres') return postgres(queue)
+    const dialect = sqlite(queue, driver.atomically !== undefined)
+    const found = driver.underlying?.() ?? { identity: driver.connection }
+    const [underlying] = found instanceof Promise ? yield found.then((value) => [value]) : [found]
+    try {
+      yield* checkSqlite(dialect, underlying)
+    } catch (error) {
+      throw explain(error, dialect, '')
+    }
+    return dialect
+  }
+
+  /** @type {<T>(script: Script<T>, next?: IteratorResult<Statement | Promise<unknown[]>, T>) => T | Promise<T>} */
+  function advance(script, next = script.next()) {
     while (!next.done) {
       let rows
       try {
-        rows = driver.run(next.value, database)
+        rows = next.value instanceof Promise ? next.value : driver.run(next.value, database)
       } catch (error) {
         next = script.throw(error)
         continue
       }
       if (!Array.isArray(rows)) {
         const resumed = Promise.resolve(rows).then(script.next.bind(script), script.throw.bind(script))
-        return resumed.then(advance)
+        return resumed.then((next) => advance(script, next))
       }
       next = script.next(rows)
     }
     return next.value
   }
 
-  const run = () => advance(script.next())
-  return driver.atomically ? driver.atomically(run) : run()
+  function* main() {
+    const dialect = yield* prepare()
+    const script = createScript(dialect)
+    return yield* dialect.isPostgres ? script : inTurn(driver.connection, script)
+  }
+
+  if (driver.atomically === undefined) return advance(main())
+  // Such a driver is synchronous. A connection is easier to correct outside the transaction that it starts.
+  const dialect = /** @type {Dialect} */ (advance(prepare()))
+  return driver.atomically(() => advance(createScript(dialect)))
+}
+
+/** The end of the latest call in each transaction that has an unfinished one. @type {WeakMap<object, Promise<[]>>} */
+const latestCalls = new WeakMap()
+
+/**
+ * Runs the calls of a transaction one at a time, so that none relies on a job that another one is about to undo.
+ * @template Result
+ * @param {object} transaction
+ * @param {Script<Result>} script
+ * @returns {Script<Result>}
+ */
+function* inTurn(transaction, script) {
+  const previous = latestCalls.get(transaction)
+  /** @type {PromiseWithResolvers<[]>} */
+  const { promise, resolve } = Promise.withResolvers()
+  latestCalls.set(transaction, promise)
+  try {
+    if (previous) yield previous
+    return yield* script
+  } finally {
+    if (latestCalls.get(transaction) === promise) latestCalls.delete(transaction)
+    resolve([])
+  }
 }
 
 /**
@@ -70,9 +115,10 @@ function* askForDatabase() {
   return String(day) === '2000' ? 'sqlite' : 'postgres'
 }
 
-/** @type {(queue: Queue) => Dialect} */
-const sqlite = ({ table }) => ({
+/** @type {(queue: Queue, isAtomic: boolean) => Dialect} */
+const sqlite = ({ table }, isAtomic) => ({
   isPostgres: false,
+  isAtomic,
   table: (suffix = '') => `"${table}${suffix}"`,
   now: `${Date.now()}`,
   time: String,
@@ -83,6 +129,7 @@ const sqlite = ({ table }) => ({
 /** @type {(queue: Queue) => Dialect} */
 const postgres = ({ schema, table }) => ({
   isPostgres: true,
+  isAtomic: false,
   table: (suffix = '') => `"${schema}"."${table}${suffix}"`,
   now: 'floor(extract(epoch FROM statement_timestamp()) * 1000)',
   time: (milliseconds) => `to_timestamp(${milliseconds} / 1000.0)`,
@@ -110,7 +157,7 @@ export function databaseError(error) {
   if (ofPrisma?.originalMessage) return { code: ofPrisma.originalCode, message: ofPrisma.originalMessage }
   const { code, message } = error.cause ?? error
   // Knex puts the statement in front of the message.
-  return { code, message: String(message).replace(/^(DO|INSERT|SELECT) .* - /s, '') }
+  return { code, message: String(message).replace(/^(DELETE|DO|INSERT|SELECT) .* - /s, '') }
 }
 
 /**
