@@ -175,15 +175,40 @@ test('a handler gets the variables of its type and of the env file', async (t) =
     '.env': 'HOST=localhost\nLOCAL_KEY=development\nREGION=local',
     'production.env': 'HOST=example.com\nLOCAL_KEY=production',
     token: 'from a file\n',
-    'jobs/work.js': 'const { API, KEY, TOKEN, REGION, HOST } = process.env\nexport const handle = () => [API, KEY, TOKEN, REGION, HOST]',
+    // A result with a secret would be withheld.
+    'jobs/work.js': `const { API, KEY, TOKEN, REGION, HOST } = process.env
+      export const handle = () => [API, KEY, TOKEN, REGION, HOST].map((value) => value.toUpperCase())`,
   }
   const local = startWorker(t, files)
-  assert.deepEqual((await run(local)).result, ['https://localhost', 'development', 'from a file', 'local', 'localhost'])
+  assert.deepEqual((await run(local)).result, ['HTTPS://LOCALHOST', 'DEVELOPMENT', 'FROM A FILE', 'LOCAL', 'LOCALHOST'])
   local.kill('SIGTERM')
   await local.exit
 
   const { result } = await run(startWorker(t, files, '--env-file', 'production.env', 'work'))
-  assert.deepEqual(result, ['https://example.com', 'production', 'from a file', 'eu', 'example.com'])
+  assert.deepEqual(result, ['HTTPS://EXAMPLE.COM', 'PRODUCTION', 'FROM A FILE', 'EU', 'EXAMPLE.COM'])
+})
+
+const WITH_A_SECRET = {
+  'jobq.toml': `${EXTERNAL}secrets = { KEY = { file = "key" } }`,
+  key: 'Sk-live-12345678',
+  'jobs/work.js': `export function handle(payload) {
+    if (payload === 'fail') throw new Error(process.env.KEY)
+    return process.env.KEY
+  }`,
+}
+
+test('the secrets of its types are redacted', async (t) => {
+  const program = startWorker(t, WITH_A_SECRET)
+  assert.match(String((await run(program, 'fail')).error), /^Error: \[secret KEY\]/)
+  program.kill('SIGTERM')
+  assert.doesNotMatch(await program.stderr, /Sk-live/)
+})
+
+test('a job completes without its withheld result', async (t) => {
+  const { status, raw } = await run(startWorker(t, WITH_A_SECRET))
+  assert.equal(status, 'completed')
+  assert.doesNotMatch(JSON.stringify(raw), /Sk-live/)
+  assert.match(JSON.stringify(raw), /KEY/)
 })
 
 test('a worker that cannot start says why, and exits with 2', async (t) => {

@@ -40,12 +40,14 @@ def create_worker(arguments: argparse.Namespace) -> Worker:
     url = os.environ.get("JOBQ_URL") if arguments.dev else project.url()
     for type in types:
         project.check_paths(type)
-    os.environ.update(project.variables_for(types))
+    variables = project.variables_for(types)
+    secrets = {name: variables[name] for name in project.secret_names(types)}
+    os.environ.update(variables)
     if warning := project.warning():
         print(f"warning: {warning}", file=sys.stderr)
 
     handlers = {type: load_handler(arguments.dir, type) for type in types}
-    worker = Worker(Client(url), concurrency=arguments.concurrency, grace=arguments.grace)
+    worker = Worker(Client(url), concurrency=arguments.concurrency, grace=arguments.grace, secrets=secrets)
     for type, handle in handlers.items():
         try:
             worker.job(type)(handle)

@@ -234,18 +234,19 @@ class VariablesTest(CommandTest):
 
             VALUES = [os.environ[name] for name in ["API", "KEY", "TOKEN", "REGION", "HOST"]]
 
-            def handle(payload): return VALUES
+            # A result with a secret would be withheld.
+            def handle(payload): return [value.upper() for value in VALUES]
         """
         self.write({"jobq.toml": settings, "jobs/work.py": handler, "token": "from a file\n"})
         self.write({".env": "HOST=localhost\nLOCAL_KEY=development\nREGION=local"})
         self.write({"production.env": "HOST=example.com\nLOCAL_KEY=production"})
         local = self.launch()
-        self.assertEqual(self.result(), ["https://localhost", "development", "from a file", "local", "localhost"])
+        self.assertEqual(self.result(), ["HTTPS://LOCALHOST", "DEVELOPMENT", "FROM A FILE", "LOCAL", "LOCALHOST"])
         local.terminate()
         local.wait(WAIT_TIMEOUT)
 
         self.launch("--env-file", "production.env", "work")
-        self.assertEqual(self.result(), ["https://example.com", "production", "from a file", "eu", "example.com"])
+        self.assertEqual(self.result(), ["HTTPS://EXAMPLE.COM", "PRODUCTION", "FROM A FILE", "EU", "EXAMPLE.COM"])
 
     def test_a_handler_never_runs_with_other_variables_or_paths_than_in_the_sandbox(self) -> None:
         self.write({"jobs/work.py": ECHO, "jobs/other.py": ECHO})

@@ -53,13 +53,15 @@ async function createWorker() {
   // Neither the env file nor one that the handlers load may replace the daemon of `jobq dev`.
   const url = values.dev ? process.env.JOBQ_URL : project.url()
   for (const type of types) project.checkPaths(type)
-  Object.assign(process.env, project.variablesFor(types))
+  const variables = project.variablesFor(types)
+  const secrets = Object.fromEntries(project.secretNames(types).map((name) => [name, variables[name]]))
+  Object.assign(process.env, variables)
   const warning = project.warning()
   if (warning !== undefined) console.error('warning:', warning)
 
   const handlers = await loadHandlers(values.dir, types)
   const logger = values.dev ? ONLY_ERRORS : console
-  const options = { concurrency: Number(values.concurrency), grace: values.grace, logger }
+  const options = { concurrency: Number(values.concurrency), grace: values.grace, logger, secrets }
   const worker = new Worker(new Client(url), options)
   for (const [type, handle] of handlers) worker.handle(type, handle)
   if (values.dev) process.stdin.once('end', () => worker.stop()).resume()

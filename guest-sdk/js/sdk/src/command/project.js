@@ -97,6 +97,14 @@ export class Project {
   }
 
   /**
+   * Returns the names of those variables of `types` that are secrets.
+   * @param {string[]} types
+   */
+  secretNames(types) {
+    return types.flatMap((type) => this.#tablesOf(type)).flatMap(({ secrets = {} }) => Object.keys(secrets))
+  }
+
+  /**
    * Refuses a type that would find another directory at one of its guest paths. Only the sandbox can map them.
    * @param {string} type
    */

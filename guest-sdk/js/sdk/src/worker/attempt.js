@@ -7,6 +7,7 @@ import { jsonArray } from '../values/json.js'
 import { failedLate } from '../workflow/mistakes.js'
 import { NodeLoop } from '../workflow/node-loop.js'
 import { HttpHost } from './host.js'
+import { MAX_ERROR_LENGTH, resultMember } from './redaction.js'
 import { rejectionsReported, watchRejections } from './rejections.js'
 import { isRefusedStep } from './reporter.js'
 import { watchRequests } from './requests.js'
@@ -14,6 +15,7 @@ import { Updates } from './updates.js'
 
 /** @import { Answer, Handler } from '../handler/types.js' */
 /** @import { Persistence, Reporter } from './reporter.js' */
+/** @import { Secrets } from './secrets.js' */
 /** @import { Logger } from './worker.js' */
 
 /**
@@ -24,9 +26,6 @@ import { Updates } from './updates.js'
  * @property {boolean} [canBatch]
  * @property {string} [error]
  */
-
-/** The most characters of an error. */
-const MAX_ERROR_LENGTH = 4000
 
 /** Milliseconds until a job that was handed back runs again. */
 const REQUEUE_DELAY = 100
@@ -72,7 +71,7 @@ export class Attempt {
     this.#reporter = reporter
     this.#onSuspended = onSuspended
     this.#logger = logger
-    this.#host = new HttpHost(raw, this)
+    this.#host = new HttpHost(raw, this, reporter.secrets)
     this.#invocation = new Invocation(this.#host, this.#loop)
     this.label = `job ${raw.id} of type ${raw.type}`
     /** @type {string} */
@@ -157,7 +156,7 @@ export class Attempt {
       const result = await watchRejections(call, (reason) => this.#onRejection(reason))
       await rejectionsReported()
       if (this.#rejection) throw this.#rejection
-      return completion(result, this.#host)
+      return completion(result, this.#host, this.#reporter.secrets)
     } catch (error) {
       return failure(thrownAnswer(error))
     } finally {
@@ -266,10 +265,11 @@ const notAwaited = (cause) =>
 /**
  * @param {string} result JSON
  * @param {HttpHost} host
+ * @param {Secrets} secrets
  * @returns {Report}
  */
-function completion(result, { followUps, reached }) {
-  let fields = `"result":${result}`
+function completion(result, { followUps, reached }, secrets) {
+  let fields = resultMember(secrets, result)
   if (reached.length > 0) fields += `,"reached":${JSON.stringify(reached)}`
   if (followUps.length === 0) return { action: 'complete', fields, canBatch: true }
   return { action: 'complete', fields: `${fields},"enqueue":${jsonArray(followUps)}` }

@@ -10,6 +10,7 @@ import { isRefusedStep } from './reporter.js'
 
 /** @import { Host } from '../handler/host.js' */
 /** @import { Attempt } from './attempt.js' */
+/** @import { Secrets } from './secrets.js' */
 
 /**
  * A job that a handler has enqueued. The worker chooses its id, so that a step can return it before it is added.
@@ -20,6 +21,7 @@ export class HttpHost {
   #claimed
   #startedAt = Date.now()
   #attempt
+  #secrets
   /** The steps whose outcomes earlier attempts have stored. @type {Set<string>} */
   #stored = new Set()
   /** The answers of `patched`, cached because the daemon stores only `true`. @type {Map<string, boolean>} */
@@ -40,8 +42,10 @@ export class HttpHost {
   /**
    * @param {any} claimed a job of a claim
    * @param {Attempt} attempt
+   * @param {Secrets} secrets
    */
-  constructor(claimed, attempt) {
+  constructor(claimed, attempt, secrets) {
+    this.#secrets = secrets
     this.#claimed = claimed
     this.#attempt = attempt
     this.job = { id: claimed.id, type: claimed.type, attempt: claimed.attempt, maxAttempts: claimed.max_attempts }
@@ -82,7 +86,14 @@ export class HttpHost {
   }
 
   /** @type {Host['enqueue']} */
-  enqueue(step, { json }) {
+  enqueue(step, { type, json }) {
+    const secret = this.#secrets.foundIn(json)
+    if (secret !== undefined) {
+      throw new Error(
+        `the type, payload, key or options of the follow-up job contain the secret ${secret}, which must not be ` +
+          `stored; grant the secret to \`${this.#secrets.redact(type)}\` as well`,
+      )
+    }
     const id = uuidV7()
     const job = { id, json: `{"id":"${id}",${json.slice(1)}` }
     if (step !== undefined) {
@@ -110,7 +121,8 @@ export class HttpHost {
   }
 
   /** @type {Host['begin']} */
-  begin(name, parent, once) {
+  async begin(name, parent, once) {
+    this.#refuseSecret(`step \`${name}\``, 'name', name)
     this.#jobsOfSteps.set(name, [])
     const fields = members({ name, parent, once, reached: this.#reachedUnlessStored(name), stopping: this.#isStopping })
     return this.#request('begin', fields, `step \`${name}\` was refused`)
@@ -118,6 +130,7 @@ export class HttpHost {
 
   /** @type {Host['finish']} */
   async finish(name, json) {
+    this.#refuseSecret(`step \`${name}\``, 'value', json)
     const jobs = this.#jobsOfSteps.get(name) ?? []
     const fields = `${members({ name, reached: this.reached })},"value":${json},"enqueue":${jsonArray(jobs)}`
     // After a database outage the daemon accepts a late value, which keeps the step from running again.
@@ -137,6 +150,7 @@ export class HttpHost {
 
   /** @type {Host['patched']} */
   async patched(id, parent) {
+    this.#refuseSecret(`the patch \`${id}\``, 'name', id)
     const known = this.#patches.get(id)
     if (known !== undefined) return known
     const fields = members({ id, parent, reached: this.reached })
@@ -147,7 +161,10 @@ export class HttpHost {
 
   /** @type {Host['first']} */
   async first(waits, suspends) {
-    for (const { name, ids } of waits) this.#checkCommitted(name, ids)
+    for (const { name, ids } of waits) {
+      this.#refuseSecret(`the wait \`${name}\``, 'name', name)
+      this.#checkCommitted(name, ids)
+    }
     const [{ name }] = waits
     const problem = `the wait \`${name}\` was refused`
     if (suspends) await this.#explainErrors(this.#attempt.flushAll(), problem)
@@ -165,6 +182,18 @@ export class HttpHost {
   abort(message) {
     this.#attempt.abort(message)
     return this.#attempt.signal.reason
+  }
+
+  /**
+   * A replay needs names and values as they were, so they can't be redacted.
+   * @param {string} subject
+   * @param {'name' | 'value'} part
+   * @param {string} text
+   */
+  #refuseSecret(subject, part, text) {
+    const secret = this.#secrets.foundIn(text)
+    if (secret === undefined) return
+    throw this.abort(`${subject} was refused: its ${part} contains the secret ${secret}, which must not be stored`)
   }
 
   /** Called when a step or a wait has ended, so that the steps that it makes ready begin together or not at all. */

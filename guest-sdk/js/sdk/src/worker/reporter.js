@@ -5,9 +5,11 @@ import { ApiError, ConnectionFailed, DatabaseLocked, TooLarge, UnexpectedRespons
 import { pauses } from '../client/http/backoff.js'
 import { Batcher } from '../client/http/batcher.js'
 import { jsonArray } from '../values/json.js'
+import { redactRequest } from './redaction.js'
 
 /** @import { Api } from '../client/http/api.js' */
 /** @import { Call } from '../client/http/batcher.js' */
+/** @import { Secrets } from './secrets.js' */
 /** @import { Logger } from './worker.js' */
 
 /**
@@ -45,8 +47,10 @@ export class Reporter {
    * @param {Api} api
    * @param {Logger} logger
    * @param {AbortSignal} stopping aborted when the worker stops
+   * @param {Secrets} secrets
    */
-  constructor(api, logger, stopping) {
+  constructor(api, logger, stopping, secrets) {
+    this.secrets = secrets
     this.#api = api
     this.#transport = api.newTransport(MAX_CONNECTIONS)
     this.#logger = logger
@@ -58,14 +62,15 @@ export class Reporter {
   }
 
   /**
-   * Sends a request once.
+   * Sends a request once, without the secrets in its texts.
    * @param {string} action the path below `/v1/work`
    * @param {string} body
    * @returns {Promise<any>}
    */
   send(action, body) {
     const isExpected = RESPONSES[action] ?? isEmpty
-    const request = { path: `/v1/work/${action}`, body, isExpected, transport: this.#transport }
+    const redacted = redactRequest(this.secrets, action, body)
+    const request = { path: `/v1/work/${action}`, body: redacted, isExpected, transport: this.#transport }
     if (OUTCOMES.includes(action)) return this.#api.send(request)
     const path = `${request.path}?lock_timeout=${LOCK_TIMEOUT}ms`
     return this.#api.send({ ...request, path }, this.#api.timeout + LOCK_TIMEOUT)

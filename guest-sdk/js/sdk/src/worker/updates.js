@@ -6,7 +6,7 @@ import { isRetryable } from './reporter.js'
 const MAX_LINES = 10_000
 
 /** The most characters of log lines in one request. */
-const MAX_SENT_CHARS = 100_000
+export const MAX_SENT_CHARS = 100_000
 
 /** The log lines and the progress of an attempt that haven't been sent yet. */
 export class Updates {

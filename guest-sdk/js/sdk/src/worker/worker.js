@@ -9,8 +9,10 @@ import { checkOptions } from '../values/options.js'
 import { Attempt } from './attempt.js'
 import { Claims } from './claims.js'
 import { Leases } from './leases.js'
+import { redactingLogger } from './redaction.js'
 import { isRetryable, Reporter } from './reporter.js'
 import { RunningHandlers } from './running-handlers.js'
+import { Secrets } from './secrets.js'
 
 /** @import { Handler, JobType } from '../handler/types.js' */
 /** @import { Duration } from '../values/duration.js' */
@@ -25,6 +27,8 @@ import { RunningHandlers } from './running-handlers.js'
  * @property {Duration} [cancelGrace] how long a handler may keep running after its job has timed out or lost its lease,
  *   before the process exits; default: 10 s
  * @property {Logger} [logger] default: `console`
+ * @property {Record<string, string>} [secrets] values by name, which are redacted from logs and errors; a result that
+ *   contains one is withheld
  */
 
 const SIGNALS = /** @type {const} */ (['SIGTERM', 'SIGINT'])
@@ -44,6 +48,7 @@ export class Worker {
   #grace
   #cancelGrace
   #logger
+  #secrets
   #leases
   /** @type {Map<string, Handler<any>>} */
   #handlers = new Map()
@@ -62,21 +67,25 @@ export class Worker {
    */
   constructor(client, options = {}) {
     if (!(client instanceof Client)) throw new TypeError('a worker needs a client: call `new Worker(new Client())`')
-    checkOptions('a worker', options, ['concurrency', 'name', 'grace', 'cancelGrace', 'logger'])
-    const { concurrency = 8, name, grace = '30s', cancelGrace = '10s', logger = console } = options
+    checkOptions('a worker', options, ['concurrency', 'name', 'grace', 'cancelGrace', 'logger', 'secrets'])
+    const { concurrency = 8, name, grace = '30s', cancelGrace = '10s', logger = console, secrets = {} } = options
     if (!(concurrency >= 1) || Math.floor(concurrency) !== concurrency) {
       throw new TypeError(`concurrency is ${JSON.stringify(concurrency)}: expected an integer of at least 1`)
     }
     if (![logger?.info, logger?.warn, logger?.error].every((method) => typeof method === 'function')) {
       throw new TypeError('the logger needs the methods `info`, `warn` and `error`')
     }
+    if (Object(secrets) !== secrets || !Object.values(secrets).every((value) => typeof value === 'string')) {
+      throw new TypeError('`secrets` is invalid: expected an object with a string for each name')
+    }
     this.name = name ?? `${hostname()}-${process.pid}`
     this.#api = client.api
     this.#concurrency = concurrency
     this.#grace = Math.min(milliseconds(grace), MAX_TIMER)
     this.#cancelGrace = milliseconds(cancelGrace)
-    this.#logger = logger
-    this.#leases = new Leases(client.api, logger)
+    this.#secrets = new Secrets(secrets)
+    this.#logger = redactingLogger(this.#secrets, logger)
+    this.#leases = new Leases(client.api, this.#logger)
   }
 
   /**
@@ -136,7 +145,7 @@ export class Worker {
   async #claim(running) {
     const { signal } = this.#stopping
     const claims = new Claims(this.#api, this.name, this.#logger)
-    const reporter = new Reporter(this.#api, this.#logger, signal)
+    const reporter = new Reporter(this.#api, this.#logger, signal, this.#secrets)
     // A slot is free once its handler has returned, but a crash would repeat every job that isn't reported yet.
     const freeSlots = () => Math.min(this.#concurrency - running.usedSlots, 2 * this.#concurrency - this.#leases.size)
     /** @param {Attempt} attempt */

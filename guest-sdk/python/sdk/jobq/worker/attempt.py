@@ -16,6 +16,9 @@ CancelReason = Literal["cancelled", "timed_out", "lost", "stopping", "suspended"
 # The most log lines that are kept while the daemon is unreachable. Older ones are dropped.
 MAX_LINES = 10_000
 
+# The most characters of a log line. Also, a request takes no further line once it has this many.
+MAX_LOG_CHARS = 50_000
+
 
 @dataclass
 class Claimed:

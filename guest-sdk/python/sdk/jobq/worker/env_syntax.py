@@ -28,6 +28,7 @@ class Flaw(Enum):
     CONTINUED = "continues on the next line; put its value in single or double quotes"
     INSIDE = "is inside the quotes of an earlier line"
     NOT_TEXT = "is not UTF-8; save the file as UTF-8"
+    ENCRYPTED = "is encrypted; decrypt the file, for example into a pipe for `--env-file`"
 
 
 @dataclass

@@ -18,6 +18,7 @@ from ..client.job import Progress
 from ..client.threads import LoopThread
 from ..errors import DatabaseLocked, JobqError, LeaseLost, Suspended
 from ..handler.answers import Answer, Fatal, RetryAfter, Snooze, answer_to, described
+from ..handler.context import Refused
 from ..handler.host import Details
 from ..http import Request, Response
 from ..values.duration import milliseconds
@@ -31,6 +32,7 @@ from . import requests
 from .attempt import Attempt
 from .follow_up import FollowUp, FollowUps
 from .job_log import add_line
+from .redaction import redact_error
 from .report import Report, completed
 from .reporter import Reporter, is_transient
 from .task_checks import TaskChecks
@@ -128,6 +130,12 @@ class HttpHost:
     def enqueue(self, step: str | None, job: NewJob) -> str:
         if self._has_returned:
             raise Fatal("a job was enqueued after the handler had returned; wait for everything that it starts")
+        secrets = self._reporter.secrets
+        if secrets and (secret := secrets.found_in(job.json.decode())):
+            raise Refused(
+                f"the type, payload, key or options of the follow-up job contain the secret {secret}, which must not "
+                f"be stored; grant the secret to `{secrets.redact(job.type)}` as well"
+            )
         follow_up = FollowUp(job)
         self._follow_ups.add(step, follow_up)
         return follow_up.id
@@ -142,6 +150,7 @@ class HttpHost:
         return history.names
 
     async def begin(self, step: Step) -> Try | Outcome | None:
+        self._refuse_secret(f"step `{step.name}`", "name", step.name)
         fields = {"name": step.name, "parent": name_of(step.parent), "once": step.once, **self._state()}
         begun = await self._post("begin", f"step `{step.name}`", fields, _parse_begun)
         if begun.state == "open":
@@ -153,6 +162,7 @@ class HttpHost:
         return Outcome(begun.failure or begun.value or "null")
 
     async def finish(self, run: Try, value: str) -> None:
+        self._refuse_secret(f"step `{run.step.name}`", "value", value)
         jobs = self._follow_ups.take(run.step.name)
         fields = {
             "name": run.step.name,
@@ -168,7 +178,8 @@ class HttpHost:
         name = run.step.name
         answer = answer_to(error)
         if not self._attempt.cancel_reason and not isinstance(answer, Snooze):
-            add_line(self._attempt, f"step `{name}` failed: {described(error)}", "warn")
+            text = redact_error(self._reporter.secrets, described(error))
+            add_line(self._attempt, f"step `{name}` failed: {text}", "warn")
             log.warning("step `%s` of %s has failed", name, self._attempt, exc_info=error)
         fields = {"name": name, "failure": failure_of(error), "tries": run.step.tries, **_retry_of(answer)}
         failed = await self._post("fail", f"step `{name}`", fields, _parse_failed)
@@ -190,6 +201,7 @@ class HttpHost:
         return await self._first(waits, poll=True)
 
     async def patched(self, id: str, parent: Try | None) -> bool:
+        self._refuse_secret(f"the patch `{id}`", "name", id)
         fields = {"id": id, "parent": name_of(parent), "reached": self._reached}
         answer = await self._post("patched", f"the patch `{id}`", fields, _parse_patched)
         return answer.patched
@@ -216,6 +228,13 @@ class HttpHost:
     def is_handler_thread(self) -> bool:
         return threading.get_ident() == self._attempt.thread
 
+    def _refuse_secret(self, subject: str, part: str, text: str) -> None:
+        """A replay needs names and values as they were, so they can't be redacted."""
+        if secret := self._reporter.secrets.found_in(text):
+            raise self.abort(
+                f"{subject} was refused: its {part} contains the secret {secret}, which must not be stored"
+            )
+
     def _state(self) -> dict[str, object]:
         return {"reached": self._reached, "stopping": self._is_stopping}
 
@@ -235,6 +254,7 @@ class HttpHost:
 
     async def _first(self, waits: list[Wait], poll: bool) -> Over | NotOver:
         for wait in waits:
+            self._refuse_secret(f"the wait `{wait.name}`", "name", wait.name)
             if id := self._follow_ups.first_uncommitted(wait.ids or []):
                 raise self.abort(
                     f"`{wait.name}` can't wait for job {id}, which isn't committed yet; "
@@ -253,7 +273,7 @@ class HttpHost:
         self, action: str, subject: str, fields: Mapping[str, object], parse: Callable[[bytes | None], T]
     ) -> T:
         """Raises what ends the attempt, unless the daemon has accepted the request and the attempt still runs."""
-        body = msgspec.json.encode({"lease": self._attempt.job.lease, **fields})
+        body = self._reporter.body(self._attempt, fields)
         try:
             return await self._request(self._reporter.post_step(self._attempt, action, body, parse))
         except DatabaseLocked:

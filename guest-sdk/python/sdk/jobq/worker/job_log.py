@@ -4,8 +4,7 @@ import logging
 
 from ..handler import logs
 from ..values.encoding import printable
-from .attempt import Attempt, current_attempt
-from .reporter import MAX_LOG_CHARS
+from .attempt import MAX_LOG_CHARS, Attempt, current_attempt
 
 
 class _JobLog(logging.Handler):
@@ -25,9 +24,11 @@ class _JobLog(logging.Handler):
 _handler = _JobLog()
 
 
-def copy_records(handler_modules: list[str]) -> None:
+def copy_records(handler_modules: list[str], console_filter: logging.Filter) -> None:
     """From now on, copies what handlers log to the logs of their jobs, as the sandbox does."""
-    logs.configure(logging.StreamHandler(), handler_modules)
+    console = logging.StreamHandler()
+    console.addFilter(console_filter)
+    logs.configure(console, handler_modules)
     logging.getLogger().addHandler(_handler)
 
 

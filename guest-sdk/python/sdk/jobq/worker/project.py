@@ -69,6 +69,10 @@ class Project:
                     )
         return self._variables.added() | variables
 
+    def secret_names(self, types: list[str]) -> set[str]:
+        """Returns the names of those variables of `types` that are secrets."""
+        return {name for type in types for table in self._tables_of(type) for name in table.get("secrets", {})}
+
     def check_paths(self, type: str) -> None:
         """Refuses a type that would find another directory at one of its guest paths. Only the sandbox can map them."""
         for table in self._tables_of(type):

@@ -15,9 +15,6 @@ class Report:
     action: Literal["complete", "fail", "snooze", "step/abort"]
     fields: dict[str, object]
 
-    def body(self, lease: str) -> bytes:
-        return msgspec.json.encode({"lease": lease, **self.fields})
-
 
 def completed(result: str, follow_ups: bytes | None, reached: list[str]) -> Report:
     """Takes the result and the array of follow-up jobs as JSON, and the names of the steps and waits."""

@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
@@ -13,8 +13,10 @@ from ..client.http.batcher import MAX_ITEM_BYTES, Batcher
 from ..client.http.transport import LARGE_BODY, Transport, json_as, no_content
 from ..errors import ApiError, ConnectionFailed, DatabaseLocked, JobqError, LeaseLost, TooLarge
 from ..handler.answers import Fatal
-from .attempt import Attempt, CancelReason
+from .attempt import MAX_LOG_CHARS, Attempt, CancelReason
+from .redaction import redact_request
 from .report import Report, answered
+from .secrets import Secrets
 
 T = TypeVar("T")
 
@@ -22,9 +24,6 @@ log = logging.getLogger("jobq")
 
 # The most leases in one renewal.
 MAX_RENEWED = 1000
-
-# The most characters of a log line. Also, a request takes no further line once it has this many.
-MAX_LOG_CHARS = 50_000
 
 # How often the connection may break while a large body is sent before its size is blamed.
 MAX_BROKEN_UPLOADS = 5
@@ -65,13 +64,18 @@ def is_transient(error: JobqError) -> bool:
 
 
 class Reporter:
-    def __init__(self, transport: Transport, is_stopping: Callable[[], bool]) -> None:
+    def __init__(self, transport: Transport, is_stopping: Callable[[], bool], secrets: Secrets) -> None:
+        self.secrets = secrets
         self.is_stopping = is_stopping
         """Returns whether the worker is stopping."""
         self._transport = transport
         self._completions = Batcher(self._complete_batch)
         # The loop holds its tasks only weakly.
         self._finishing: set[asyncio.Task[Any]] = set()
+
+    def body(self, attempt: Attempt, fields: Mapping[str, object]) -> bytes:
+        """Encodes a request about an attempt. Every such request passes through here, so that none has a secret."""
+        return msgspec.json.encode({"lease": attempt.job.lease, **redact_request(self.secrets, fields)})
 
     async def renew(self, attempts: Sequence[Attempt], timeout: float) -> None:
         """Renews the leases, and cancels the attempts whose lease is over."""
@@ -117,7 +121,7 @@ class Reporter:
         """Reports the outcome, however long that takes. If the result is refused, fails the job instead."""
         if attempt.has_updates() or attempt.sending.locked():
             await self.send_updates(attempt)
-        body = report.body(attempt.job.lease)
+        body = self.body(attempt, report.fields)
         if report.action == "complete" and "enqueue" not in report.fields and len(body) <= MAX_ITEM_BYTES:
             is_recorded: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
             self._completions.add((body, is_recorded), len(body))
@@ -195,7 +199,7 @@ class Reporter:
             await asyncio.sleep(next(backoff))
 
     async def _update(self, attempt: Attempt, action: str, fields: dict[str, object]) -> None:
-        await self.post(attempt, action, msgspec.json.encode({"lease": attempt.job.lease, **fields}), no_content)
+        await self.post(attempt, action, self.body(attempt, fields), no_content)
 
     async def _complete_batch(self, items: list[tuple[bytes, asyncio.Future[bool]]]) -> None:
         """Tells each item whether it was recorded. Reports can be repeated, so the others are then sent alone."""

@@ -22,6 +22,7 @@ from .claimer import Claimer
 from .report import Report, aborted, snoozed
 from .reporter import Reporter
 from .runner import Runner
+from .secrets import Secrets
 
 log = logging.getLogger("jobq")
 
@@ -42,6 +43,7 @@ class Settings:
     concurrency: int
     grace: float
     cancel_grace: float
+    secrets: Secrets
 
 
 class Supervisor:
@@ -56,7 +58,7 @@ class Supervisor:
     ) -> None:
         self._settings = settings
         self._session = new_session()
-        self._reporter = Reporter(Transport(settings.endpoint, self._session), self._is_stopping)
+        self._reporter = Reporter(Transport(settings.endpoint, self._session), self._is_stopping, settings.secrets)
         self._claimer = Claimer(settings.endpoint, settings.name, handlers)
         # Up to `concurrency` handlers that were suspended can be unwinding without holding a slot.
         self._runner = Runner(handlers, 2 * settings.concurrency, self._reporter, io, handler_loop, self._on_end)

@@ -12,6 +12,9 @@ from .text_file import INVALID_BYTE, read_lossy_text
 
 _REFERENCE = re.compile(r"\$\$\{|\$\{(?:([A-Za-z_]\w*)(?::-((?:(?!\$\{)[^}])*))?\})?", re.ASCII)
 
+# What dotenvx or SOPS leaves in a file that it has encrypted.
+_CIPHERTEXT = re.compile(r"encrypted:[A-Za-z0-9+/=]{80,}|ENC\[AES256_GCM,.*\]", re.DOTALL)
+
 _MAX_FILE_MEBIBYTES = 1
 
 # The most characters that references may insert into one value, and into all the values of one file.
@@ -147,6 +150,8 @@ class Variables:
             return _LineError(statement.line, f"{place} {statement.flaw.value}")
         if INVALID_BYTE.search(statement.value):
             return _LineError(statement.line, f"{place} {Flaw.NOT_TEXT.value}")
+        if _CIPHERTEXT.fullmatch(statement.value):
+            return _LineError(statement.line, f"{place} {Flaw.ENCRYPTED.value}")
         try:
             return statement.value if statement.is_literal else self.expand(statement.value)
         except _LineError as error:

@@ -6,7 +6,7 @@ import os
 import signal
 import socket
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future, wait
 from contextlib import contextmanager
 from typing import TypeVar
@@ -17,6 +17,8 @@ from ..handler.answers import Fatal
 from ..handler.function import Handler
 from ..values.duration import Duration, seconds
 from . import job_log
+from .redaction import LogFilter
+from .secrets import Secrets
 from .supervisor import Settings, Supervisor
 
 H = TypeVar("H", bound=Callable[..., object])
@@ -35,6 +37,8 @@ class Worker:
     What a handler writes with `logging` also goes to its job's log. Unless the application has configured `logging`
     by the time that the worker starts, the worker calls `basicConfig` with the level INFO.
 
+    `secrets` has values by name. They are redacted from logs and errors, and a result that contains one is withheld.
+
     A handler is cancelled when its job times out or loses its lease. If it is still running `cancel_grace` later, the
     worker stops as above and then **ends the process** with status 1, so run it under a supervisor that restarts it.
     """
@@ -47,13 +51,19 @@ class Worker:
         name: str | None = None,
         grace: Duration = 30,
         cancel_grace: Duration = 10,
+        secrets: Mapping[str, str] | None = None,
     ) -> None:
         if not isinstance(client, BaseClient):
             raise TypeError(f"the client is {client!r}: expected a Client or an AsyncClient")
         if not isinstance(concurrency, int) or not 1 <= concurrency <= 1000:
             raise ValueError(f"concurrency is {concurrency!r}: expected an integer from 1 to 1000")
+        secrets = {} if secrets is None else secrets
+        if not isinstance(secrets, Mapping) or not all(isinstance(value, str) for value in secrets.values()):
+            raise TypeError("secrets is invalid: expected a mapping from names to strings")
         self.name = name or f"{socket.gethostname()}-{os.getpid()}"
-        self._settings = Settings(client.endpoint, self.name, concurrency, seconds(grace), seconds(cancel_grace))
+        self._settings = Settings(
+            client.endpoint, self.name, concurrency, seconds(grace), seconds(cancel_grace), Secrets(secrets)
+        )
         self._handlers: dict[str, Handler] = {}
         self._io: LoopThread | None = None
         self._supervisor: Supervisor | None = None
@@ -127,7 +137,9 @@ class Worker:
             raise ValueError("the worker has no handlers: decorate a function with `@worker.job(TYPE)`")
         if self._io:
             raise RuntimeError("a worker can run only once: create another one")
-        job_log.copy_records([handler.module for handler in self._handlers.values()])
+        log_filter = LogFilter(self._settings.secrets)
+        log.addFilter(log_filter)
+        job_log.copy_records([handler.module for handler in self._handlers.values()], log_filter)
         io = self._io = LoopThread("jobq-supervisor")
 
         async def supervise() -> None:
@@ -137,6 +149,7 @@ class Worker:
                 await self._supervisor.run()
 
         done = io.submit(supervise())
+        done.add_done_callback(lambda _: log.removeFilter(log_filter))
         done.add_done_callback(lambda _: io.stop())
         return done
 
