@@ -13,7 +13,7 @@ DATABASES = {
         "OPTIONS": {
             "timeout": 10,  # seconds
             "transaction_mode": "IMMEDIATE",
-            "init_command": "PRAGMA wal_autocheckpoint = 0",
+            "init_command": "PRAGMA wal_autocheckpoint = 0; PRAGMA synchronous = FULL",
         },
     }
 }

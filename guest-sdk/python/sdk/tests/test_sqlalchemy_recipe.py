@@ -84,6 +84,7 @@ class BlockingRecipe(DaemonTest):
 
     def test_checkpoints_are_left_to_the_daemon(self) -> None:
         self.assertEqual(self.execute(text("PRAGMA wal_autocheckpoint")).scalar(), 0)
+        self.assertEqual(self.execute(text("PRAGMA synchronous")).scalar(), 2)
 
     def test_jobs_and_writes_commit_or_roll_back_together(self) -> None:
         def read_a_row_that_goes_stale() -> None:
