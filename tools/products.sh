@@ -27,7 +27,7 @@ describe() {
       rebuild=tools/guests.sh
       ;;
     bindings)
-      sources=(wit tools/bindings tools/bindings.sh)
+      sources=(wit guest-sdk/modes.wit tools/bindings tools/bindings.sh)
       outputs=(
         guest-sdk/c/sdk/gen
         guest-sdk/go/sdk/bindings/{jobq_*,wasi_*,wit_exports,build/component-type.section}

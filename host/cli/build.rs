@@ -17,8 +17,14 @@ const ROOT: &str = "embedded/project";
 const IGNORED: [&str; 4] = ["target", "node_modules", "__pycache__", ".zig-cache"];
 
 /// The embedded files that the Python engine is built from.
-const ENGINE_SOURCES: [&str; 5] =
-    ["guest-sdk/engine.wit", "guest-sdk/memory.wat", "guest-sdk/python/engine/", "guest-sdk/python/sdk/", "wit/"];
+const ENGINE_SOURCES: [&str; 6] = [
+    "guest-sdk/engine.wit",
+    "guest-sdk/memory.wat",
+    "guest-sdk/modes.wit",
+    "guest-sdk/python/engine/",
+    "guest-sdk/python/sdk/",
+    "wit/",
+];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed={ROOT}");

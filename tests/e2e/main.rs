@@ -26,7 +26,9 @@ const BACKENDS: &[(&str, &[Backend])] = &[
     ("daemon::hosts", &[Postgres]),
     ("daemon::shared_server", &[Postgres]),
     ("deployments::interrupted", &[Sqlite, Postgres]),
+    ("deployments::whole_project", &[Sqlite, Postgres]),
     ("isolation::large_writes", &[Postgres]),
+    ("server::address", &[Sqlite, Postgres]),
     ("server::events", &[Sqlite, Postgres]),
     ("server::idempotency", &[Sqlite, Postgres]),
     ("server::work", &[Sqlite, Postgres]),
@@ -37,6 +39,7 @@ const BACKENDS: &[(&str, &[Backend])] = &[
 
 /// The modules that run on SQLite, and as slow tests on PostgreSQL, where the queue's suite covers their operations.
 const SLOW_ON_POSTGRES: &[&str] = &[
+    "cli::by_tag",
     "cli::dependencies",
     "cli::key_scope",
     "cli::plugin_job",
@@ -52,7 +55,9 @@ const SLOW_ON_POSTGRES: &[&str] = &[
     "daemon::step_follow_ups",
     "daemon::steps",
     "daemon::suspects",
+    "daemon::unserved",
     "daemon::versions",
+    "daemon::withheld",
     "deployments::ceiling",
     "deployments::deadlines",
     "deployments::fleet",
@@ -70,6 +75,7 @@ const SLOW_ON_POSTGRES: &[&str] = &[
     "scripts::workflows",
     "server::authorization",
     "server::health",
+    "server::local_users",
     "server::mixed_settings",
     "server::reads",
     "server::responses",
@@ -77,6 +83,7 @@ const SLOW_ON_POSTGRES: &[&str] = &[
     "server::signals",
     "server::tokens",
     "server::work_crashes",
+    "server::work_secrets",
     "server::work_waits",
     "server::work_workflows",
     "server::writes",

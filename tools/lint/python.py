@@ -72,7 +72,7 @@ def generate_bindings(tools: Path) -> Path:
     """Returns a directory with `wit_world`, which otherwise exists only inside the engine."""
     wit = COPY / "python-wit"
     shutil.copytree(COPY / ENGINE / "wit", wit, dirs_exist_ok=True)
-    for file in ("wit/handler.wit", "guest-sdk/engine.wit"):
+    for file in ("wit/handler.wit", "guest-sdk/engine.wit", "guest-sdk/modes.wit"):
         shutil.copy(COPY / file, wit / "deps")
     bindings = COPY / "python-bindings"
     shutil.rmtree(bindings, ignore_errors=True)

@@ -112,12 +112,15 @@ impl Context {
         let file = match &self.global.env_file {
             Some(path) if path.is_empty() => EnvFile::None,
             Some(path) => EnvFile::named(path.into()),
-            None => {
-                let location = Location::choose(self.global.config.clone(), std::env::var_os("JOBQ_CONFIG"));
-                EnvFile::Default(location.path().with_file_name(".env"))
-            }
+            None => self.default_env_file(),
         };
         Variables::of_process().with_file(file)
+    }
+
+    /// Returns the `.env` beside the settings file.
+    pub(crate) fn default_env_file(&self) -> EnvFile {
+        let location = Location::choose(self.global.config.clone(), std::env::var_os("JOBQ_CONFIG"));
+        EnvFile::Default(location.path().with_file_name(".env"))
     }
 
     fn location(&self, variables: &Variables) -> Result<Location, ConfigError> {

@@ -18,7 +18,7 @@ Exit codes:
   2    invalid arguments, input or settings
   3    a job, queue or file was not found
   4    a conflict, such as a job in the wrong state
-  5    `check` found problems, or a plugin cannot be built or loaded
+  5    `check` found problems, a plugin cannot be built or loaded, or a result is withheld
   75   `plugin run` ended in a retryable failure or a snooze
   100  the awaited job is dead, or `plugin run` hit a fatal error, a trap or a limit
   101  the awaited job was cancelled
@@ -76,7 +76,7 @@ pub(crate) fn code_of(error: &anyhow::Error) -> Code {
     if let Some(error) = open_error {
         return match error {
             OpenError::Missing(_) => Code::NotFound,
-            OpenError::Conflict(_) => Code::Conflict,
+            OpenError::Conflict(_) | OpenError::Moved(_) => Code::Conflict,
             OpenError::Older(_) | OpenError::ReadOnly(_) | OpenError::Unreachable(_) | OpenError::Failed(_) => {
                 Code::Unexpected
             }

@@ -110,7 +110,7 @@ struct Reader<'a> {
 impl Reader<'_> {
     fn read(mut self, base: &Path, environment: &Environment) -> Settings {
         let Environment { variables, user_dirs, .. } = environment;
-        let queue = self.section("queue", |section| tables::queue(section, base, variables));
+        let queue = self.section("queue", |section| tables::queue(section, base, &variables.for_queue()));
         let mut worker = WorkerOptions::default();
         let mut auto_reload = true;
         let concurrency = self.section("worker", |section| tables::worker(section, &mut worker, &mut auto_reload));
@@ -119,7 +119,7 @@ impl Reader<'_> {
             self.section("plugins", |section| tables::plugins(section, base, user_dirs));
         let proxy = self.section("http", tables::http);
         let server = self.section("server", |section| server::read(section, base));
-        worker.retention = self.section("retention", tables::retention);
+        self.section("retention", |section| tables::retention(section, &mut worker));
 
         let default = self.section("defaults", |section| defaults::read(section, &JobTypeOptions::default()));
         cache.disk_reserve = default.limits.disk_reserve;

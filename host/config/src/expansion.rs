@@ -40,10 +40,11 @@ struct Failure {
 /// is removed, except for `env`, so that it causes no further problems.
 pub(crate) fn expand(root: &mut Table, declared: &[DeclaredTable], environment: &Environment) -> Vec<Problem> {
     let mut budget = ExpansionBudget::default();
-    let mut expand_text = |text: &str| environment.variables.expand(text, &mut budget);
     let mut failures = Vec::new();
     for section in declared {
         let Some(table) = root.table_mut(section.name) else { continue };
+        let variables = environment.variables_for(section.name);
+        let mut expand_text = |text: &str| variables.expand(text, &mut budget);
         if !section.has_names() {
             failures.extend(expand_table(table, section, None, &mut expand_text));
             continue;

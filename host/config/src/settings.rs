@@ -181,6 +181,7 @@ impl Settings {
             let mut plugins = settings.plugins.clone();
             worker.job_types = jobq_worker::JobTypes::default();
             worker.retention = jobq_queue::Retention::default();
+            worker.default_periods.clear();
             worker.schedules = None;
             worker.hooks.clear();
             plugins.types.clear();
@@ -193,13 +194,14 @@ impl Settings {
         let (new_worker, new_plugins) = without_types(new);
         let jobs = &self.worker.job_types;
         let new_jobs = &new.worker.job_types;
+        let is_chosen_differently = self.worker.default_periods != new.worker.default_periods;
         let tables = [
             ("[queue]", self.queue != new.queue),
             ("[plugins]", plugins != new_plugins),
             ("[worker]", worker != new_worker || self.auto_reload != new.auto_reload),
             ("[http]", self.proxy != new.proxy),
             ("[server]", self.server != new.server),
-            ("[retention]", self.worker.retention != new.worker.retention),
+            ("[retention]", self.worker.retention != new.worker.retention || is_chosen_differently),
             ("[schedules]", self.worker.schedules != new.worker.schedules),
             ("[hooks]", self.worker.hooks != new.worker.hooks),
             ("[plans]", jobs.plans().ne(new_jobs.plans())),
@@ -275,8 +277,12 @@ impl Settings {
         let mut variables = BTreeMap::<TypePattern, Vec<(String, Secret)>>::new();
         let mut findings = Findings::default();
         for source in &self.secrets.clone() {
-            // A worker has its own environment, so the daemon doesn't need these, and never holds them.
+            // A worker has its own environment. If the daemon has a value too, it redacts that from the worker's reports.
             if self.resolve(source.job_type().as_str()).options.is_external {
+                if let (Ok(value), None) = (source.value(&self.variables), source.origin()) {
+                    let of_type = variables.entry(source.job_type().clone()).or_default();
+                    of_type.push((source.name().to_owned(), Secret::new(&value)));
+                }
                 continue;
             }
             let Some(value) = findings.take(source.value(&self.variables)) else { continue };

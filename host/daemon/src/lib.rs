@@ -10,6 +10,7 @@ mod otlp;
 pub mod preflight;
 mod reload;
 pub mod server;
+mod sys;
 
 pub use self::daemon::{Daemon, DaemonOptions, StartError, open_queue, start_plugins};
 #[cfg(feature = "otlp")]

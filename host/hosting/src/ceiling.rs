@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use jobq_config::size_text;
 use jobq_queue::{Quota, Rate, RetryPolicy, TenantName, TypePattern, TypeSet};
-use jobq_sandbox::{DirGrant, Grants, Limits};
+use jobq_sandbox::{DirGrant, Grants, Limits, SocketBuffers};
 use jobq_worker::{FollowUpLimits, JobTypeOptions};
 
 /// A setting that asks for more than the ceiling allows.
@@ -48,6 +48,7 @@ pub(crate) fn ceiling_of_tenant(plan: &JobTypeOptions, tenant: &TenantName) -> J
     resolve_self(&mut ceiling, tenant);
     // Claims apply these limits to all of the tenant's types together, whatever limits each type has.
     ceiling.queue_limits.total = Quota::default();
+    ceiling.grants.socket_buffers = SocketBuffers::Fixed;
     ceiling
 }
 
@@ -184,7 +185,9 @@ impl Excesses {
             headers: _,
             private_hosts,
             restored_by: _,
+            socket_buffers,
         } = asked;
+        *socket_buffers = max.socket_buffers;
 
         // A grant that is partly inside the ceiling keeps that part, because the sandbox checks both lists.
         *http_ceiling = Some(max.http.clone());

@@ -67,6 +67,9 @@ pub enum OpenError {
     /// The queue's name belongs to something else, or a newer version of jobq has migrated the queue.
     #[error("{0}")]
     Conflict(String),
+    /// The queue has been moved to another database.
+    #[error("{0}")]
+    Moved(String),
     /// The queue needs a migration, which this user or [`OpenMode`] doesn't allow.
     #[error("{0}")]
     Older(String),
@@ -89,6 +92,7 @@ impl From<sqlite::OpenError> for OpenError {
             sqlite::OpenError::UnrelatedTable { .. }
             | sqlite::OpenError::ImportableTable { .. }
             | sqlite::OpenError::Newer { .. } => Self::Conflict(text),
+            sqlite::OpenError::Moved { .. } => Self::Moved(text),
             sqlite::OpenError::Older { .. } => Self::Older(text),
             sqlite::OpenError::ReadOnly { .. } | sqlite::OpenError::WrongOwner { .. } => Self::ReadOnly(text),
             _ => Self::Failed(text),

@@ -42,7 +42,7 @@ pub use self::grants::header::{SecretHeader, SecretHeaderError};
 pub use self::grants::origin::{HttpGrant, HttpProxy, OriginError, PrivateHost};
 pub use self::grants::secrets::{LOG_BOUNDS, MAX_SECRET_LEN, MIN_SECRET_LEN, Secret, Secrets};
 pub use self::grants::tcp::{TcpGrant, TcpGrantError};
-pub use self::grants::{DirGrant, Grants};
+pub use self::grants::{DirGrant, Grants, SocketBuffers};
 pub use self::imports::network::{Connector, NetworkOptions, Resolver, SystemResolver};
 pub use self::limits::disk::DiskReserve;
 pub use self::limits::{Limits, Metering};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use jobq_queue::{JobType, Retention, ScheduleSpec, TenantName, TypePattern, TypeSet};
+use jobq_queue::{Daemon, JobType, Retention, ScheduleSpec, Status, TenantName, TypePattern, TypeSet};
 
 use crate::JobTypes;
 
@@ -25,6 +25,9 @@ pub struct WorkerOptions {
     pub shutdown_grace: Duration,
     /// How long the finished jobs of the pool's types are kept, and those of types that no pool has ever served.
     pub retention: Retention,
+    /// The statuses whose period in `retention` nobody has chosen. Such a default never shortens the retention that is
+    /// stored for a type.
+    pub default_periods: Vec<Status>,
     /// The configured schedules. The pool enqueues their jobs, and those of schedules that were added through SQL. With
     /// `None`, it leaves the stored schedules unchanged and enqueues jobs for all of them.
     pub schedules: Option<Vec<ScheduleSpec>>,
@@ -45,6 +48,7 @@ impl Default for WorkerOptions {
             lease: Duration::from_secs(15),
             shutdown_grace: Duration::from_secs(25),
             retention: Retention::default(),
+            default_periods: Vec::new(),
             schedules: None,
             hooks: Vec::new(),
             job_types: JobTypes::default(),
@@ -88,6 +92,32 @@ impl WorkerOptions {
             names.insert(TenantName::SELF.to_owned());
         }
         names
+    }
+
+    /// Returns how long to keep the finished jobs of `name`, a type or a pattern that these options serve. That is the
+    /// longest retention among the `running` daemons that may serve it too. `stored` is its retention so far.
+    pub fn retention_of(&self, name: &str, stored: Option<Retention>, running: &[Daemon]) -> Retention {
+        let is_of_tenant = self.job_types.resolve(name).tenant().is_some();
+        let includes = |pattern: &str| {
+            pattern == name
+                || (pattern == TenantName::SELF && is_of_tenant)
+                || TypePattern::wildcards_of(name).any(|wider| wider == pattern)
+        };
+        let may_serve = |daemon: &&Daemon| {
+            daemon.plugins.iter().any(|plugin| plugin.job_type == name)
+                || daemon.settings.served_patterns.iter().any(|pattern| includes(pattern))
+        };
+        let agreed = self.longest_retention(running.iter().filter(may_serve));
+
+        // The daemon that has chosen the stored period may only be restarting.
+        let kept = agreed.longest(stored.unwrap_or(agreed));
+        Retention::from_fn(|status| if self.default_periods.contains(&status) { kept } else { agreed }.of(status))
+    }
+
+    /// Returns the longest retention of these options and the `daemons`. Among all that are running, this is the
+    /// retention of the types that no daemon has ever served.
+    pub fn longest_retention<'d>(&self, daemons: impl IntoIterator<Item = &'d Daemon>) -> Retention {
+        daemons.into_iter().fold(self.retention, |longest, daemon| longest.longest(daemon.settings.retention))
     }
 }
 

@@ -4,6 +4,7 @@ mod backup;
 mod bench;
 mod both_ways;
 mod broken_pipe;
+mod by_tag;
 mod check;
 mod delete;
 mod demo;

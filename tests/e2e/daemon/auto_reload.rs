@@ -216,6 +216,35 @@ fn the_old_plugin_keeps_its_grants_while_the_new_one_does_not_load() {
     daemon.stop();
 }
 
+#[test]
+fn a_removed_grant_stops_applying_while_the_new_plugin_does_not_load() {
+    let dirs = |list: &str| format!("[jobs.a]\ndirs = [{list}]\n");
+    let kept = "{ host = 'kept', guest = '/kept', write = true }";
+    let project = TestProject::new(&dirs(&format!("{kept}, {{ host = 'removed', guest = '/removed' }}")));
+    for dir in ["kept", "removed", "added"] {
+        fs::create_dir(project.path(dir)).unwrap();
+        fs::write(project.path(&format!("{dir}/file")), format!("in {dir}")).unwrap();
+    }
+    project.plugin("a", "files");
+    let _daemon = project.daemon();
+    let read = || {
+        let reads = ["kept", "removed", "added"].map(|dir| format!(r#"{{"op": "read", "path": "/{dir}/file"}}"#));
+        let result = project.jobq(&["enqueue", "a", &format!("[{}]", reads.join(",")), "--wait=5m"]).stdout;
+        ["in kept", "in removed", "in added"].map(|text| result.contains(text))
+    };
+    assert_eq!(read(), [true, true, false]);
+
+    project.plugin_bytes("a", b"\0asm");
+    project.await_plugin("a", "broken");
+    project.configure(&dirs(&format!("{kept}, {{ host = 'added', guest = '/added' }}")));
+    project.await_settings_problem("until its new plugin serves");
+    assert_eq!(read(), [true, false, false]);
+
+    project.plugin("a", "files");
+    assert_eq!(project.reload().code, 0);
+    assert_eq!(read(), [true, false, true]);
+}
+
 #[gate_test]
 fn without_automatic_reloads_a_changed_type_and_its_plugin_wait_for_a_request() {
     let off = "[worker]\nauto_reload = false\n";

@@ -180,6 +180,12 @@ fn a_queue_moves_from_sqlite_by_command() {
     let output = moved();
     assert_eq!((output.code, output.stdout.starts_with("moved to postgres://")), (0, true), "{output:?}");
     assert_eq!(moved().code, 4);
+    for command in [&["run", "--drain"][..], &["enqueue", "echo", "[3]"], &["list"]] {
+        file.assert_exit(command, 4, "this queue has moved to postgres://");
+    }
+    let inserted = file.sql().execute("INSERT INTO jobs (type) VALUES ('echo')", []).unwrap_err();
+    assert!(inserted.to_string().contains("this queue has moved to postgres://"), "{inserted}");
+    assert_eq!(file.jobq(&["backup", "archive.db"]).code, 0);
     let daemon = target.daemon();
     eventually("the other job to run", || (target.show(&waiting)["result"] == "[2]").then_some(()));
     assert_eq!(target.show(&done)["result"], "[1]");
@@ -200,6 +206,7 @@ fn waits_and_signals_move_with_the_queue() {
     file.assert_exit(&["signal", &parent, "early", "[1]"], 0, "sent");
     file.assert_exit(&["run", "--drain"], 0, "drained");
     target.assert_exit(&["move", "--from", &file.path("jobq.db").display().to_string()], 0, "");
+    file.execute("DELETE FROM jobs__moved");
     for (id, key) in [(&parent, "wait"), (&parent, "signals"), (&waiter, "wait")] {
         assert_eq!(target.show(id)[key], file.show(id)[key]);
     }

@@ -33,7 +33,7 @@ fn no_stored_or_printed_text_contains_a_secret() {
         ("JOBQ_LOG", "debug,wasmtime_wasi=trace,wasmtime_wasi_http=trace"),
     ]);
     let seen = project.jobq(&["enqueue", "env", "{}", "--wait=5m"]);
-    assert!(seen.stdout.contains(r#""A":"[secret A]""#) && seen.stdout.contains(r#""B":"[secret B]""#), "{seen:?}");
+    assert!(seen.stdout.is_empty() && seen.stderr.contains("it contains the secret A"), "{seen:?}");
     let panicked = project.jobq(&["enqueue", "panic", "{\"message\":\"m\"}", "--wait=5m"]);
     assert_eq!(panicked.code, 100, "{panicked:?}");
     let mut shown = vec![daemon.log(), seen.stdout + &seen.stderr];
@@ -62,18 +62,18 @@ fn no_stored_or_printed_text_contains_a_secret() {
 fn a_secret_file_is_read_again_when_it_is_saved() {
     let project = project();
     let mut daemon = project.daemon_with(&[("THE_SECRET", IN_VARIABLE)]);
-    let reply = |message: &str| {
+    let is_withheld = |message: &str| {
         let payload = json!({"do": "ok", "message": message}).to_string();
-        project.jobq(&["enqueue", "answers", &payload, "--wait=5m"]).stdout
+        project.jobq(&["enqueue", "answers", &payload, "--wait=5m"]).stderr.contains("it contains the secret B")
     };
-    assert_eq!(reply(&format!("\"{IN_FILE}\"")), "\"[secret B]\"\n");
+    assert!(is_withheld(IN_FILE) && !is_withheld("another-value"));
     write(&project, "another-value");
     daemon.await_line("settings reloaded");
-    assert_eq!(reply("\"another-value\""), "\"[secret B]\"\n");
+    assert!(is_withheld("another-value"));
     fs::remove_file(project.path("b")).unwrap();
     daemon.await_line("type `answers` keeps its previous settings");
     assert!(daemon.log().contains("the secret `B` of `answers` cannot be read"), "{}", daemon.log());
-    assert_eq!(reply("\"another-value\""), "\"[secret B]\"\n", "what was read before still holds");
+    assert!(is_withheld("another-value"), "what was read before still holds");
     daemon.stop();
 }
 

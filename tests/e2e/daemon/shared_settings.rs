@@ -140,3 +140,36 @@ fn what_a_stopped_daemon_has_left_behind_is_reported() {
     project.configure("[jobs.echo]");
     assert_eq!(project.reload().code, 0);
 }
+
+#[gate_test]
+fn where_daemons_disagree_about_retention_the_jobs_are_kept() {
+    let project = project();
+    project.configure("[retention]\ncompleted = 'off'\n");
+    std::fs::copy(project.path("jobq.toml"), project.path("keeping.toml")).unwrap();
+    let mut keeping = project.start(project.command(&["run", "--config", "keeping.toml"]));
+    keeping.await_line(crate::project::STARTED);
+    project.await_status(&project.enqueue("echo", "1", &[]), "completed");
+    let long_ago = project.instant(1_700_000_000_000);
+    let add_old = |job_type: &str, status: &str| {
+        let columns = "type, status, completed_at";
+        project.execute(&format!("INSERT INTO jobs ({columns}) VALUES ('{job_type}', '{status}', {long_ago})"));
+    };
+    // Cancelled jobs are deleted after completed ones, so their going shows that a daemon has seen them all.
+    let completed_after_a_round = |settings: &str| {
+        add_old("echo", "cancelled");
+        project.configure(settings);
+        let daemon = project.daemon();
+        project.await_count("SELECT count(*) FROM jobs WHERE status = 'cancelled'", 0);
+        daemon.stop();
+        assert_eq!(project.jobq(&["cleanup"]).code, 0);
+        project.count(&format!("SELECT count(*) FROM jobs WHERE completed_at = {long_ago}"))
+    };
+    add_old("echo", "completed");
+    add_old("unserved", "completed");
+
+    assert_eq!(completed_after_a_round(""), 2);
+    assert_eq!(completed_after_a_round("[retention]\ncompleted = '1d'\n"), 2);
+    keeping.stop();
+    assert_eq!(completed_after_a_round(""), 1, "a default doesn't shorten what a restarting daemon has set");
+    assert_eq!(completed_after_a_round("[retention]\ncompleted = '7d'\n"), 0);
+}

@@ -13,4 +13,6 @@ mod schedules;
 mod secrets;
 pub(crate) mod support;
 mod usage;
+mod variables;
 mod versions;
+mod whole_project;

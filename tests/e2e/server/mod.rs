@@ -1,6 +1,7 @@
 //! The HTTP interface of real daemons.
 
 mod access;
+mod address;
 mod authorization;
 mod bodies;
 mod bounds;
@@ -12,6 +13,7 @@ mod full_disk;
 mod health;
 mod hostile;
 mod idempotency;
+mod local_users;
 mod locked;
 mod metrics;
 mod mismatches;
@@ -29,6 +31,7 @@ mod tokens;
 mod wire;
 mod work;
 mod work_crashes;
+mod work_secrets;
 mod work_steps;
 mod work_waits;
 mod work_workflows;

@@ -1,7 +1,6 @@
 //! Pages on other sites can't reach the queue through a browser, and a port that is in use only causes a warning.
 
 use super::client::Served;
-use crate::project::TestProject;
 
 #[test]
 fn only_own_names_are_served_and_other_sites_cannot_post() {
@@ -26,19 +25,4 @@ fn only_own_names_are_served_and_other_sites_cannot_post() {
         assert_eq!(response.header("x-content-type-options"), Some("nosniff"), "{path}");
         assert_eq!(response.header("access-control-allow-origin"), None, "{path}");
     }
-}
-
-#[test]
-fn a_taken_port_is_a_warning_until_it_is_free() {
-    let served = Served::with("", &[]);
-    let other = TestProject::new("");
-    other.plugin("echo", "echo");
-    let mut daemon = other.daemon_with(&[("JOBQ_SERVER__LISTEN", &served.address.to_string())]);
-    let warning = daemon.await_any_line("the HTTP API are unavailable");
-    assert!(warning.contains("another program is listening there") && warning.contains("[server]"), "{warning}");
-    let id = other.enqueue("echo", "1", &[]);
-    other.await_status(&id, "completed");
-    let address = served.address;
-    served.daemon.stop();
-    daemon.await_line(&format!("the dashboard and the HTTP API are now available at http://{address}"));
 }

@@ -195,3 +195,12 @@ class TestBuild:
         move = "cp plugins/shop.wasm ../before.wasm; rm -r plugins .jobq; cp -R . ../moved; cd ../moved"
         compare = "cmp plugins/shop.wasm ../before.wasm"
         shop.run(f"{self.REQUIRE}; jobq plugin build; {move}; jobq plugin build; {compare}", shop.test_environment())
+
+
+def test_a_file_that_is_created_as_private_is_private(run, tmp_path):
+    out = tmp_path / "out"
+    out.mkdir()
+    results(run("files", "/out", settings="dirs = [{ host = 'out', guest = '/out', write = true }]"))
+    modes = {file.name: file.stat().st_mode & 0o777 for file in out.iterdir()}
+    assert modes == {"temporary": 0o600, "narrowed": 0o600, "private": 0o600, "public": 0o644, "directory": 0o700}
+    assert (out / "private").read_text() == "text"

@@ -12,7 +12,11 @@ from .component import bytes_leak, exceptions, hooks, sampling
 
 ENTRY_POINT = ENGINE / "jobq_interpreter.py"
 WIT = ENGINE / "wit"
-WIT_DEPENDENCIES = [ENGINE.parents[1] / "engine.wit", ENGINE.parents[2] / "wit/handler.wit"]
+WIT_DEPENDENCIES = [
+    ENGINE.parents[1] / "engine.wit",
+    ENGINE.parents[1] / "modes.wit",
+    ENGINE.parents[2] / "wit/handler.wit",
+]
 
 # componentize-py links the files with this ending. `jobq_runtime.extensions` imports them.
 LIBRARY_SUFFIX = ".cpython-314-wasm32-wasi.so"

@@ -96,7 +96,7 @@ impl Guests {
             .run(version.plugin(), call, &type_options.limits, &type_options.grants, handle, services())
             .await;
         let reason = match report.outcome {
-            GuestOutcome::Completed(_) => return Ok(()),
+            GuestOutcome::Completed(_) | GuestOutcome::Withheld(_) => return Ok(()),
             GuestOutcome::Failed { message, .. } => format!("it failed: {message}"),
             GuestOutcome::Fatal(message) => format!("it failed permanently: {message}"),
             GuestOutcome::Snoozed(delay) => format!("it snoozed for {delay:?}"),

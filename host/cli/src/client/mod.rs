@@ -5,6 +5,7 @@
 
 mod call;
 mod connector;
+pub(crate) mod probe;
 mod proxy;
 mod refusal;
 mod remote;

@@ -37,7 +37,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     };
     // The queue is opened only to get a helpful error if it can't be read. An older one is copied as it is.
     if let Err(error) = context.open(&settings, OpenMode::ReadOnly)
-        && !matches!(error.downcast_ref(), Some(OpenError::Older(_)))
+        && !matches!(error.downcast_ref(), Some(OpenError::Older(_) | OpenError::Moved(_)))
     {
         return Err(error);
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::builder::TypedValueParser;
 use jobq_config::Settings;
-use jobq_daemon::api::jobs::change::DryRun;
+use jobq_daemon::api::jobs::counts::DryRun;
 use jobq_queue::{Lifetime, OpenMode, Retention, RetentionByType, Status, Store, StoreError};
 use jobq_sandbox::plugins::PluginTypes;
 use jobq_worker::HandlerSource;
@@ -31,8 +31,7 @@ const ENDED: &[Status] = &[Status::Completed, Status::Cancelled, Status::Dead];
 pub(crate) const HELP: &str = "\
 The daemon deletes old jobs automatically, according to the `[retention]`
 settings. Use this command to delete them now, or to apply a different age.
-Without `--older-than`, a type that only other daemons serve keeps their
-retention.
+Without `--older-than`, it deletes no job that another daemon's retention keeps.
 
 On a nearly full disk, jobs are deleted in smaller batches. About 100 KiB of
 free space is enough.
@@ -57,15 +56,10 @@ pub(crate) struct Args {
 
 impl Args {
     fn retention(&self, settings: Retention) -> Retention {
-        let age = |status: Status, kept: Option<Duration>| {
+        Retention::from_fn(|status| {
             let asked = self.status.is_empty() || self.status.contains(&status);
-            if asked { self.older_than.or(kept) } else { None }
-        };
-        Retention {
-            completed: age(Status::Completed, settings.completed),
-            cancelled: age(Status::Cancelled, settings.cancelled),
-            dead: age(Status::Dead, settings.dead),
-        }
+            if asked { self.older_than.or(settings.of(status)) } else { None }
+        })
     }
 }
 
@@ -80,12 +74,16 @@ async fn retention_by_type(args: &Args, settings: &Settings, store: &dyn Store) 
             lifetime.is_deployed && patterns.contains(name)
         }
     };
+    let mut running = store.daemons().await?;
+    running.retain(|daemon| daemon.is_running(store.now()));
     let mut lifetimes = store.lifetimes().await?;
     for (types, lifetime) in &mut lifetimes {
-        let kept = if is_served(types.as_str(), lifetime) { settings.worker.retention } else { lifetime.retention };
-        lifetime.retention = args.retention(kept);
+        if is_served(types.as_str(), lifetime) {
+            lifetime.retention = settings.worker.retention_of(types.as_str(), Some(lifetime.retention), &running);
+        }
+        lifetime.retention = args.retention(lifetime.retention);
     }
-    Ok(RetentionByType::new(args.retention(settings.worker.retention), &lifetimes))
+    Ok(RetentionByType::new(args.retention(settings.worker.longest_retention(&running)), &lifetimes))
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {

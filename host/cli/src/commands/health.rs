@@ -1,22 +1,14 @@
 //! `jobq health`: a readiness probe for containers and scripts.
 
-use jobq_config::Needs;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::sync::Arc;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::anyhow;
-use http_body_util::{BodyExt, Empty, Limited};
 use hyper::StatusCode;
-use hyper::body::Bytes;
-use hyper_rustls::HttpsConnectorBuilder;
-use hyper_util::client::legacy::Client;
-use hyper_util::rt::TokioExecutor;
-use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use tokio_rustls::rustls::crypto::ring;
-use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use tokio_rustls::rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
+use jobq_config::{Needs, Settings};
+use jobq_daemon::server::queue_id;
 
+use crate::client::probe::{self, MAX_RESPONSE_BYTES, reachable};
 use crate::client::{Call, Remote};
 use crate::context::Context;
 use crate::exit::{Code, Failure};
@@ -29,7 +21,8 @@ paused or shutting down, and has loaded the handlers that it started with.
 Otherwise, prints the reason and exits with 1.
 
 The command connects to JOBQ_URL or `--url`, or else to the address in
-`server.listen`. It times out after 5 seconds.
+`server.listen`, where the daemon must be one of this project's queue. It times
+out after 5 seconds.
 
 Examples:
   jobq health
@@ -37,8 +30,6 @@ Examples:
 
 /// How long the daemon may take to respond.
 const TIMEOUT: Duration = Duration::from_secs(5);
-
-const MAX_RESPONSE_BYTES: usize = 4 << 10;
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
     let daemon = Daemon::find(context)?;
@@ -68,6 +59,8 @@ enum Daemon {
     Local {
         address: SocketAddr,
         is_secure: bool,
+        /// The settings of the project, if there is one here and its queue is known.
+        project: Option<Box<Settings>>,
     },
 }
 
@@ -81,7 +74,9 @@ impl Daemon {
             let failure = Failure::new(Code::Unexpected, "cannot reach the daemon: `listen` in [server] is \"off\"");
             return Err(failure.hint("`jobq status` lists the running daemons without using HTTP").into());
         };
-        Ok(Self::Local { address, is_secure: server.tls.is_some() })
+        let settings = context.queue_settings_quietly().ok();
+        let project = settings.filter(|settings| settings.file.is_some() || queue_id(settings).is_some());
+        Ok(Self::Local { address, is_secure: server.tls.is_some(), project: project.map(Box::new) })
     }
 
     fn name(&self) -> String {
@@ -98,76 +93,16 @@ impl Daemon {
                 let response = remote.send_once(&Call::get("/readyz")).await?;
                 Ok((response.status(), cell(&String::from_utf8_lossy(response.body()), MAX_RESPONSE_BYTES)))
             }
-            Self::Local { address, is_secure } => probe_local(*address, *is_secure).await,
+            Self::Local { address, is_secure, project } => {
+                if let Some(settings) = project
+                    && probe::is_other_queue(*address, *is_secure, settings).await?
+                {
+                    let reason = format!("it serves another queue than `{}`", settings.queue.database);
+                    return Ok((StatusCode::SERVICE_UNAVAILABLE, reason));
+                }
+                let response = probe::get(*address, *is_secure, "/readyz").await?;
+                Ok((response.status(), response.into_body()))
+            }
         }
-    }
-}
-
-/// Converts a listening address to one that a client can connect to, by replacing `0.0.0.0` or `::` with localhost.
-pub(crate) fn reachable(listen: SocketAddr) -> SocketAddr {
-    let ip = match listen.ip() {
-        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
-        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => Ipv6Addr::LOCALHOST.into(),
-        ip => ip,
-    };
-    SocketAddr::new(ip, listen.port())
-}
-
-#[expect(deprecated, reason = "ring lacks post-quantum key exchange; see docs/reference/security.md")]
-async fn probe_local(address: SocketAddr, is_secure: bool) -> anyhow::Result<(StatusCode, String)> {
-    let tls = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
-        .with_safe_default_protocol_versions()?
-        .dangerous()
-        .with_custom_certificate_verifier(Arc::new(AnyCertificate))
-        .with_no_client_auth();
-    let connector = HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1().build();
-    let client = Client::builder(TokioExecutor::new()).build::<_, Empty<Bytes>>(connector);
-    let scheme = if is_secure { "https" } else { "http" };
-    let response = client.get(format!("{scheme}://{address}/readyz").parse()?).await?;
-    let status = response.status();
-    let body =
-        Limited::new(response.into_body(), MAX_RESPONSE_BYTES).collect().await.map_err(anyhow::Error::from_boxed)?;
-    Ok((status, String::from_utf8_lossy(&body.to_bytes()).into_owned()))
-}
-
-/// Accepts any certificate. Verification would fail, because the daemon's certificate names a host and the probe
-/// connects to an IP address. Skipping it is safe: the probe sends nothing secret, and real clients still verify the
-/// certificate.
-#[derive(Debug)]
-struct AnyCertificate;
-
-impl ServerCertVerifier for AnyCertificate {
-    fn verify_server_cert(
-        &self,
-        _: &CertificateDer<'_>,
-        _: &[CertificateDer<'_>],
-        _: &ServerName<'_>,
-        _: &[u8],
-        _: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        _: &[u8],
-        _: &CertificateDer<'_>,
-        _: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        Ok(HandshakeSignatureValid::assertion())
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        _: &[u8],
-        _: &CertificateDer<'_>,
-        _: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        Ok(HandshakeSignatureValid::assertion())
-    }
-
-    #[expect(deprecated, reason = "ring lacks post-quantum key exchange; see docs/reference/security.md")]
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        ring::default_provider().signature_verification_algorithms.supported_schemes()
     }
 }

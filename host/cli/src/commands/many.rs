@@ -2,7 +2,8 @@
 //! request per batch.
 
 use jobq_daemon::api::format::enums::JobStatus;
-use jobq_daemon::api::jobs::change::{BATCH, Batch, ChangedJobs, DryRun, OperationWords};
+use jobq_daemon::api::jobs::change::{BATCH, OperationWords};
+use jobq_daemon::api::jobs::counts::{Batch, ChangedJobs, DryRun, LeftJobs};
 use jobq_daemon::api::jobs::filter::JobFilter;
 use jobq_daemon::api::jobs::selection::{ChangedEach, Counted, JobResult, SelectionBody};
 use jobq_queue::{Id, Selected, Status};
@@ -97,6 +98,7 @@ impl Change<'_> {
             print_stderr(hint);
         }
         if is_dry_run {
+            self.report_left(dry_run.left.as_ref());
             return report_dry_run(self.operation.name, &dry_run, self.context);
         }
 
@@ -125,7 +127,9 @@ impl Change<'_> {
         drop(line);
 
         sum.gone = dry_run.matched.saturating_sub(sum.changed + sum.key_taken + sum.no_step + sum.kept);
+        sum.left = dry_run.left;
         report_skipped(&sum);
+        self.report_left(sum.left.as_ref());
         let text = format!("{done} {}", jobs(sum.changed));
         output::one(self.context.format(), &(self.operation.counts)(sum), || text)?;
         Ok(Code::Ok)
@@ -161,12 +165,26 @@ impl Change<'_> {
             let matching: Vec<String> =
                 entries.into_iter().filter(|entry| entry.was.is_some()).map(|entry| entry.id).collect();
             let first = matching.iter().take(Selected::FIRST).cloned().collect();
-            let dry_run = DryRun { dry_run: true, matched: matching.len(), first };
+            let dry_run = DryRun { dry_run: true, matched: matching.len(), first, left: None };
             report_dry_run(self.operation.name, &dry_run, self.context)?;
         } else if format != Format::Table {
             output::many(format, &entries, String::new)?;
         }
         Ok(code)
+    }
+
+    /// Says on stderr which jobs match the filter but aren't selected, and how to select them.
+    fn report_left(&self, left: Option<&LeftJobs>) {
+        let Some(LeftJobs { other_states, over_limit }) = left else { return };
+        for (status, count) in other_states {
+            let is_eligible = self.operation.from.iter().any(|from| from.as_str() == status);
+            let remedy = if is_eligible { format!("add `--status {status}`") } else { "cancel first".to_owned() };
+            let matching = if *count == 1 { "matches, but is" } else { "match, but are" };
+            print_stderr(format!("left {} that {matching} {status}; to include such jobs, {remedy}", jobs(*count)));
+        }
+        if *over_limit > 0 {
+            print_stderr(format!("left {} beyond the limit", jobs(*over_limit)));
+        }
     }
 
     /// Says on stderr what has happened to a job, and returns the exit code for that.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use jobq_config::Database;
 use jobq_daemon::api::fleet::daemons;
 use jobq_queue::postgres::{ImportError, PostgresUrl};
-use jobq_queue::{Backend, OpenMode, postgres};
+use jobq_queue::{Backend, OpenError, OpenMode, postgres, sqlite};
 
 use crate::args::parse;
 use crate::context::Context;
@@ -21,8 +21,8 @@ the schedules and pauses. If the command is interrupted, nothing is copied. The
 PostgreSQL role must own the tables or be allowed to create them.
 
 Stop your daemons and every program that enqueues jobs first. The SQLite file is
-locked during the move and left unchanged. Archive it afterwards, because a
-daemon that opened it would run its jobs again.
+locked during the move. Afterwards it keeps its rows, but daemons, commands and
+inserts fail with an error that says where the queue went.
 
 Examples:
   jobq move --to postgres://jobq@db.internal/app
@@ -43,6 +43,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     let database = settings.queue.database.clone();
     let from = args.from.or_else(|| database.file().map(PathBuf::from));
     let from = from.ok_or_else(|| missing("the SQLite file", "--from jobq.db"))?;
+    let is_configured = matches!(&database, Database::Postgres(url) if args.to.as_ref().is_none_or(|to| to == url));
     let to = match (args.to, database) {
         (Some(url), _) | (None, Database::Postgres(url)) => url,
         (None, Database::File(_)) => return Err(missing("the server", "--to postgres://user@host/database").into()),
@@ -62,7 +63,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     drop(line);
     let jobs = moved.map_err(|error| {
         let code = match error {
-            ImportError::InUse => Code::Conflict,
+            ImportError::InUse | ImportError::Source(sqlite::OpenError::Moved { .. }) => Code::Conflict,
             _ => Code::Unexpected,
         };
         Failure::new(code, error.to_string())
@@ -70,12 +71,8 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
 
     let moved = serde_json::json!({ "jobs": jobs, "from": from.database, "to": to.url.to_string() });
     output::one(context.format(), &moved, || {
-        let file = from.database.display();
-        let url = &to.url;
-        format!(
-            "moved to {url}: {jobs} jobs\nSet `queue.database` to that URL, and archive {file}: a daemon that \
-             opened it would run its jobs again."
-        )
+        let next = if is_configured { "" } else { "\nSet `queue.database` to that URL." };
+        format!("moved to {}: {jobs} jobs{next}", to.url)
     })?;
     Ok(Code::Ok)
 }
@@ -86,7 +83,11 @@ fn missing(what: &str, example: &str) -> Failure {
 
 /// Fails if a daemon is using the queue.
 fn refuse_daemons(context: &Context, queue: Backend, mode: OpenMode) -> anyhow::Result<()> {
-    let store = jobq_queue::open(queue, mode)?;
+    let store = match jobq_queue::open(queue, mode) {
+        // No daemon can have opened it. The move decides whether it may be repeated.
+        Err(OpenError::Moved(_)) => return Ok(()),
+        opened => opened?,
+    };
     let running = context.block_on(async {
         let running = daemons::running(&*store).await?;
         store.close().await;

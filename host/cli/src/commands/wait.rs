@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use jobq_daemon::api::format::cell::first_line;
 use jobq_daemon::api::format::when;
-use jobq_daemon::api::jobs::job::{Job, JobDetails, Progress};
+use jobq_daemon::api::jobs::job::{Job, JobDetails, JobSummary, Progress};
 use jobq_daemon::api::jobs::lookup::no_such_job;
 use jobq_daemon::api::jobs::watch::{MAX_WATCHED, Unfinished, Watch, Watched, WatchedJob};
 use jobq_queue::{Id, Status, Timestamp};
@@ -198,6 +198,7 @@ struct Printer {
 impl Printer {
     /// Reports that a job has finished or been deleted.
     fn ended(&mut self, WatchedJob { id, job, .. }: WatchedJob) -> anyhow::Result<()> {
+        let has_result = job.as_ref().is_some_and(|job| job.result.is_some());
         let (message, code) = match job.as_ref().map(|job| &job.summary) {
             None => (Some(format!("job {id} was deleted during the wait")), Code::NotFound),
             Some(job) if job.status.0 == Status::Dead => {
@@ -206,6 +207,9 @@ impl Printer {
             }
             Some(job) if job.status.0 == Status::Cancelled => {
                 (Some(format!("job {id} was cancelled")), Code::Cancelled)
+            }
+            Some(JobSummary { error: Some(reason), .. }) if self.is_single_job && !has_result => {
+                (Some(format!("job {id} has completed, but {reason}")), Code::Problems)
             }
             Some(_) => (None, Code::Ok),
         };
@@ -220,7 +224,7 @@ impl Printer {
         let status = job.summary.status.0;
         match self.format {
             Format::Table if !self.is_single_job => output::print(&format!("{id} {status}")),
-            Format::Table if status == Status::Completed => output::print(job.result.as_deref().unwrap_or("")),
+            Format::Table if code == Code::Ok => output::print(job.result.as_deref().unwrap_or("")),
             Format::Table => Ok(()),
             Format::Ndjson => output::one(self.format, &job, String::new),
             Format::Json => {

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use jobq_queue::{Durability, JobType, Retention, TableName, Tags};
+use jobq_queue::{Durability, JobType, Retention, Status, TableName, Tags};
 use jobq_sandbox::plugins::{CacheOptions, CompileLimits};
 use jobq_sandbox::{HttpProxy, OriginError};
 use jobq_worker::{ServedTypes, WorkerOptions};
@@ -193,12 +193,19 @@ pub(crate) fn http(section: &mut Section<'_, '_>) -> Option<HttpProxy> {
 }
 
 /// Reads `[retention]`: how long finished jobs are kept.
-pub(crate) fn retention(section: &mut Section<'_, '_>) -> Retention {
-    let mut retention = DEFAULT_RETENTION;
-    section.key("completed", age(), &mut retention.completed);
-    section.key("cancelled", age(), &mut retention.cancelled);
-    section.key("dead", age(), &mut retention.dead);
-    retention
+pub(crate) fn retention(section: &mut Section<'_, '_>, worker: &mut WorkerOptions) {
+    worker.retention = DEFAULT_RETENTION;
+    let periods = [
+        ("completed", Status::Completed, &mut worker.retention.completed),
+        ("cancelled", Status::Cancelled, &mut worker.retention.cancelled),
+        ("dead", Status::Dead, &mut worker.retention.dead),
+    ];
+    for (key, status, period) in periods {
+        match section.optional(key, age()) {
+            Some(chosen) => *period = chosen,
+            None => worker.default_periods.push(status),
+        }
+    }
 }
 
 fn age<'k>() -> Kind<'k, Option<Duration>> {

@@ -47,6 +47,8 @@ pub(super) enum Flaw {
     Inside,
     #[error("is not UTF-8; save the file as UTF-8")]
     NotText,
+    #[error("is encrypted; decrypt the file, for example into a pipe for `--env-file`")]
+    Encrypted,
 }
 
 impl Flaw {

@@ -8,6 +8,7 @@ use crate::problem::ConfigError;
 use crate::problem::{Findings, Problem, Scope, shown};
 use crate::suggest;
 use jobq_queue::JobType;
+use std::borrow::Cow;
 
 /// What the settings depend on, besides their file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -49,6 +50,17 @@ impl Environment {
         &self.variables
     }
 
+    /// Returns the variables that the table `section` may use.
+    pub(crate) fn variables_for(&self, section: &str) -> Cow<'_, Variables> {
+        if section == "queue" { Cow::Owned(self.variables.for_queue()) } else { Cow::Borrowed(&self.variables) }
+    }
+
+    /// Replaces the variables.
+    #[must_use]
+    pub fn with_variables(self, variables: Variables) -> Self {
+        Self { variables, ..self }
+    }
+
     /// Reads the env file again.
     ///
     /// # Errors
@@ -80,7 +92,7 @@ impl Environment {
     pub(crate) fn overlay(&self, root: &mut Table, sections: &[&str], findings: &mut Findings) {
         for name in self.variables.names() {
             let Some((section, key)) = overridden_by(name) else { continue };
-            let written = self.variables.get(name);
+            let written = self.variables_for(&section.to_lowercase()).get(name);
             let text = written.clone().unwrap_or_default().unwrap_or_default();
             let (name_span, value) = from_variable(name, &text.to_string_lossy());
             let path = match path(root, sections, &section.to_lowercase(), key, &name_span) {

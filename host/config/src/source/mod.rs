@@ -3,6 +3,7 @@
 pub(crate) mod env_syntax;
 pub(crate) mod environment;
 pub(crate) mod location;
+mod mixed_sources;
 pub(crate) mod span;
 pub(crate) mod tree;
 pub(crate) mod user_dirs;

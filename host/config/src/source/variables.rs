@@ -23,6 +23,9 @@ const MAX_VALUE: usize = 1 << 20;
 /// The most bytes that references may insert into all the values of one file, which may repeat a large one.
 const MAX_TOTAL: usize = 16 << 20;
 
+/// The shortest ciphertext of dotenvx, in Base64 characters: a compressed public key, a nonce and a tag.
+const MIN_CIPHERTEXT: usize = 80;
+
 /// Which file adds variables to those of the process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum EnvFile {
@@ -73,7 +76,7 @@ pub enum VariableError {
     /// The [`ExpansionBudget`] is used up.
     #[error("the references in this file add up to more than 16 MiB")]
     OverBudget,
-    /// A line of the env file can't be understood or expanded. Every value that refers to it shares the message.
+    /// A line of the env file can't be understood, expanded or used. Every value that refers to it shares the message.
     #[error("{0}")]
     InFile(Arc<str>),
     /// The variable may be in a `.env` that can't be read.
@@ -98,10 +101,12 @@ pub struct ExpansionBudget {
 /// The variables of the process, and those that its env file adds.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Variables {
-    of_process: BTreeMap<String, OsString>,
+    pub(super) of_process: BTreeMap<String, OsString>,
     file: EnvFile,
     /// The file is often shared with an application, so a line that is invalid only fails when its variable is used.
-    of_file: BTreeMap<String, Result<String, VariableError>>,
+    pub(super) of_file: BTreeMap<String, Result<String, VariableError>>,
+    /// The file's variables whose value depends on one that the process sets differently, each with that one's name.
+    pub(super) conflicts: BTreeMap<String, String>,
     unreadable: Option<EnvFileError>,
 }
 
@@ -284,6 +289,7 @@ impl Variables {
             let error = |cause: &dyn fmt::Display| {
                 VariableError::InFile(format!("{name} on line {line} of `{}` {cause}", path.display()).into())
             };
+            let mut conflict = None;
             let value = match statement.content {
                 Content::Comment => continue,
                 Content::Flawed(flaw) if !flaw.replaces_value() && self.of_file.contains_key(name) => continue,
@@ -293,15 +299,44 @@ impl Variables {
                 {
                     Err(error(&Flaw::NotText))
                 }
+                Content::Literal(value) | Content::Template(value) if is_ciphertext(&value) => {
+                    Err(error(&Flaw::Encrypted))
+                }
                 Content::Literal(value) => Ok(value),
-                Content::Template(value) => self.expand(&value, &mut budget).map_err(|cause| match cause {
-                    VariableError::InFile(_) => cause,
-                    _ => error(&format_args!("cannot be expanded: {cause}")),
-                }),
+                Content::Template(value) => {
+                    conflict = references(&value).find_map(|other| self.conflicts.get(other)).cloned();
+                    self.expand(&value, &mut budget).map_err(|cause| match cause {
+                        VariableError::InFile(_) => cause,
+                        _ => error(&format_args!("cannot be expanded: {cause}")),
+                    })
+                }
+            };
+            if let Ok(value) = &value
+                && self.of_process.get(name).is_some_and(|other| other != value.as_str())
+            {
+                conflict = Some(name.to_owned());
+            }
+            match conflict {
+                Some(cause) => self.conflicts.insert(name.to_owned(), cause),
+                None => self.conflicts.remove(name),
             };
             self.of_file.insert(name.to_owned(), value);
         }
         Ok(())
+    }
+}
+
+/// Returns the names that `template` refers to.
+fn references(template: &str) -> impl Iterator<Item = &str> {
+    template.split("${").skip(1).filter_map(|rest| rest.split([':', '}']).next())
+}
+
+/// Returns whether `value` is what dotenvx or SOPS leaves in a file that it has encrypted.
+fn is_ciphertext(value: &str) -> bool {
+    let is_base64 = |byte: u8| byte.is_ascii_alphanumeric() || b"+/=".contains(&byte);
+    match value.strip_prefix("encrypted:") {
+        Some(rest) => rest.len() >= MIN_CIPHERTEXT && rest.bytes().all(is_base64),
+        None => value.starts_with("ENC[AES256_GCM,") && value.ends_with(']'),
     }
 }
 

@@ -11,7 +11,8 @@ use super::deployments::DeploymentFields;
 use super::format::instant::Instant;
 use super::new_schedule::ScheduleFields;
 
-/// Types and schedules to store together. Those that it doesn't mention stay as they are.
+/// Types and schedules to store together. Those that it doesn't mention stay as they are, unless `whole_project`
+/// is set.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[schemars(rename = "NewRelease")]
@@ -23,6 +24,9 @@ pub struct ReleaseFields {
     /// Files in standard Base64, which types refer to with `code_sha256`. Send the release without them first: if code
     /// is needed, the error `missing_code` lists its digests.
     pub code: Vec<String>,
+    /// Whether this is everything that a project has. If so, the schedules that earlier releases of its types have set
+    /// are removed unless it has them too, and each type that a grant names must exist.
+    pub whole_project: bool,
 }
 
 /// What a release has done or, after a dry run, would do.
@@ -146,8 +150,10 @@ impl From<Release> for ReleaseObject {
             digest: after.map(|version| version.digest),
             changes,
         };
-        let of_schedule =
-            |ScheduleChange { name, before, after }| ChangedSchedule { name, action: Action::between(before, after) };
+        let of_schedule = |ScheduleChange { name, before, after, .. }| ChangedSchedule {
+            name,
+            action: Action::between(before, after),
+        };
         Self {
             release: number,
             released_at: Instant(released_at),

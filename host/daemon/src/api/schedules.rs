@@ -75,7 +75,7 @@ pub struct ScheduleObject {
 impl ScheduleObject {
     /// Describes `schedule`, with its upcoming occurrences as of `now`.
     pub fn new(schedule: Schedule, now: Timestamp) -> Self {
-        let Schedule { spec, is_from_settings, next_at, last_at, paused_at, error } = schedule;
+        let Schedule { spec, is_from_settings, deployed_with: _, next_at, last_at, paused_at, error } = schedule;
         let plan = Plan::of(&spec);
         let error = error.or_else(|| plan.as_ref().err().map(ToString::to_string));
         let plan = if paused_at.is_some() { None } else { plan.ok() };

@@ -13,7 +13,7 @@ use jobq_sandbox::plugins::Registry;
 use jobq_worker::Pool;
 use tokio::net::{TcpListener, TcpSocket};
 
-use crate::server::{Certificate, Host, Server, Setup, Startup};
+use crate::server::{Certificate, Host, Server, Setup, Startup, queue_id};
 
 /// The delay between attempts to start the server.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -171,6 +171,7 @@ async fn serve(
         deployments,
         gate: pool.deployment_gate(),
         startup,
+        queue_id: queue_id(settings).unwrap_or_default(),
     };
     let setup = Setup { store: store.clone(), reads, settings: settings.clone(), host };
     Server::start(listener, certificate, setup).map_err(|error| error.to_string())

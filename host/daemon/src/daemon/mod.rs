@@ -189,7 +189,7 @@ impl Daemon {
         let mut changes = self.settings.changes(&new);
         if new.server.tokens.is_empty() && !self.settings.server.tokens.is_empty() {
             changes.push("authentication (now off)".to_owned());
-            tracing::warn!("the last token was removed, so every local process now has full access to the HTTP API");
+            tracing::warn!("the last token was removed, so local users who can write to the database need none");
         }
         let concurrency = new.worker.concurrency.min(self.slots);
         self.deployments.reconfigure(new.clone());

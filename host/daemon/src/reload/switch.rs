@@ -1,11 +1,13 @@
 //! Decides which job types take their new settings now, and which wait for their new plugin. Pure: no clock, no I/O.
 //!
 //! The old plugin may need a grant that the new one doesn't, so a type's grants and its plugin change together.
+//! A removed grant can't wait, because anyone who can break the plugin's file could then keep it.
 
 use std::collections::BTreeSet;
 
 use jobq_config::Settings;
 use jobq_queue::JobType;
+use jobq_worker::JobTypeOptions;
 
 /// Returns the types that keep the options of `in_effect` instead of taking those of `accepted`. `upgrades` are the
 /// types whose plugin file isn't the version that serves them.
@@ -19,6 +21,18 @@ pub(super) fn postponed(in_effect: &Settings, accepted: &Settings, upgrades: &BT
         concerns_plugin && upgrades.contains(name)
     });
     postponed
+}
+
+/// Returns the options of a postponed type's old plugin, if the `new` ones revoke any of its grants.
+///
+/// While the new plugin `is_loading`, the type's jobs wait for it, instead of failing for lack of that grant.
+pub(super) fn without_revoked(old: &JobTypeOptions, new: &JobTypeOptions, is_loading: bool) -> Option<JobTypeOptions> {
+    let grants = old.grants.common_with(&new.grants);
+    let read_results = old.read_results.intersection(&new.read_results);
+    if grants == old.grants && read_results == old.read_results {
+        return None;
+    }
+    Some(JobTypeOptions { grants, read_results, is_out_of_service: old.is_out_of_service || is_loading, ..old.clone() })
 }
 
 #[cfg(test)]

@@ -76,10 +76,12 @@ pub(crate) struct Reloader {
     accepted: Settings,
     /// Whether `accepted` has yet to be compared with `in_effect`.
     is_newly_accepted: bool,
-    /// `accepted`, except for the types in `postponed`.
+    /// `accepted`, except for the types in `postponed`. Their revoked grants are still here, in case they return.
     in_effect: Settings,
     /// The types that keep their previous settings until their new plugin serves.
     postponed: Vec<JobType>,
+    /// Those of them whose new plugin may be about to serve.
+    loading: Vec<JobType>,
     /// See [`LastGood::known_tokens`].
     known_tokens: BTreeMap<String, AccessToken>,
     held: Held,
@@ -106,6 +108,7 @@ impl Reloader {
             known_tokens: settings.server.tokens.clone(),
             in_effect: settings,
             postponed: Vec::new(),
+            loading: Vec::new(),
             held: Held::Types(rejected),
             rejections: reports,
             certificate_error: None,
@@ -248,7 +251,12 @@ impl Reloader {
             is_replacing_plugin |= upgrades.remove(job_type);
         }
         let postponed = switch::postponed(&self.in_effect, &self.accepted, &upgrades);
-        let has_news = self.is_newly_accepted || postponed != self.postponed;
+        let entries = self.links.registry.entries();
+        let is_loading =
+            |job_type: &&JobType| entries.get(job_type.as_str()).is_some_and(|it| it.state == State::Compiling);
+        let loading: Vec<JobType> = postponed.iter().filter(is_loading).cloned().collect();
+        let has_news = self.is_newly_accepted || postponed != self.postponed || loading != self.loading;
+        self.loading = loading;
         self.is_newly_accepted = false;
         self.postponed = postponed;
 
@@ -272,8 +280,16 @@ impl Reloader {
             settings.worker.job_types.copy_table(job_type, &self.in_effect.worker.job_types);
         }
 
+        let mut granted = settings.clone();
+        for job_type in &self.postponed {
+            let old = settings.resolve(job_type.as_str()).options;
+            let new = self.accepted.resolve(job_type.as_str()).options;
+            if let Some(options) = switch::without_revoked(old, new, self.loading.contains(job_type)) {
+                granted.worker.job_types.set_table(job_type.clone(), options);
+            }
+        }
         let (reply, response) = oneshot::channel();
-        _ = self.links.updates.send(Update { settings: settings.clone(), reply }).await;
+        _ = self.links.updates.send(Update { settings: granted, reply }).await;
         // There is no response if the daemon is stopping.
         let Ok(applied) = response.await else { return };
         self.in_effect = settings;
@@ -327,7 +343,9 @@ impl Reloader {
         problems.extend(self.certificate_error.clone().map(|message| plan::of_file(Remedy::Fix, message)));
         problems.extend(plan::restarts(&self.started_with, &self.accepted));
         for job_type in &self.postponed {
-            let message = format!("type `{job_type}` keeps its previous settings until its new plugin serves");
+            let message = format!(
+                "type `{job_type}` keeps its previous settings, but no removed grant, until its new plugin serves"
+            );
             problems.push(SettingsProblem { remedy: Remedy::Fix, job_type: Some(job_type.to_string()), message });
         }
         let finished = self.finished_request.as_ref();

@@ -52,6 +52,8 @@ pub(crate) struct Host {
     /// Admits the jobs of types that have a ceiling.
     pub(crate) gate: DeploymentGate,
     pub(crate) startup: Startup,
+    /// See [`queue_id`](super::queue_id()).
+    pub(crate) queue_id: String,
 }
 
 /// What a starting daemon still waits for, or `None` once it has been ready.

@@ -126,7 +126,10 @@ fn reading(routes: Routes) -> Routes {
         .get(
             "/livez",
             "Check that the daemon is responding",
-            |it| it.lane(|_| Lane::Immediate).unauthenticated(),
+            |it| {
+                let about = "A hash that is the same for the daemons of one queue on this host.";
+                it.response_header("Jobq-Queue", about).lane(|_| Lane::Immediate).unauthenticated()
+            },
             health::livez,
         )
         .get(
@@ -164,7 +167,7 @@ fn reading(routes: Routes) -> Routes {
             |it| it.scoped().query("type", TYPE_FILTER),
             schedules::schedules,
         )
-        .get("/metrics", "Get metrics in the Prometheus text format", |it| it, metrics::metrics)
+        .get("/metrics", "Get metrics in the Prometheus text format", |it| it.open_locally(), metrics::metrics)
         .get(
             "/v1/history",
             "Get the activity of the whole queue as a time series",

@@ -42,7 +42,7 @@ pub enum DeployError {
     #[error("`{0}` has a plugin file or a `[jobs.NAME]` table on a daemon, so it cannot be deployed")]
     FromFile(JobType),
     /// The settings have a key that only the operator may set.
-    #[error("`settings.{0}` can only be set by the operator, in jobq.toml")]
+    #[error("`settings.{0}` can't be deployed; {instead}", instead = instead_of(.0))]
     Reserved(&'static str),
     /// A setting asks for more than the ceiling allows.
     #[error(
@@ -117,6 +117,15 @@ pub enum DeployError {
     /// The queue failed.
     #[error(transparent)]
     Store(#[from] StoreError),
+}
+
+/// Says what to do instead of deploying the setting `key`.
+fn instead_of(key: &str) -> &'static str {
+    match key {
+        "priority" => "remove it from the project, and give each job its priority when you enqueue it",
+        "secrets" => "send them as `secrets`, beside `settings`",
+        _ => "remove it from the project. Only the daemon's own jobq.toml can set it",
+    }
 }
 
 /// The most bytes of a load error that are kept. It can quote names from the code, which may take megabytes.

@@ -14,6 +14,7 @@ pub(crate) mod language;
 pub(crate) mod loader;
 pub(crate) mod release;
 mod rollback;
+pub(crate) mod schedules;
 pub(crate) mod secret_keys;
 mod secrets;
 pub(crate) mod type_options;

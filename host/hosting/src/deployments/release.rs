@@ -7,14 +7,12 @@
 use super::deployer::Deployer;
 use std::collections::{BTreeMap, BTreeSet};
 
-use jobq_config::Settings;
 use jobq_queue::{
-    CodeOwner, Daemon, DeployedVersion, Deployment, JobType, NewRelease, NewSchedule, PatternQuota, ReleaseContents,
-    ReleaseRefusal, ScheduleChange, ScheduleRefusal, ScheduleSpec, TypeChange, TypePattern, TypeSet, VersionId,
-    WriteContext,
+    CodeOwner, Daemon, DeployedVersion, Deployment, JobType, NewRelease, ReleaseContents, ReleaseRefusal,
+    ScheduleChange, ScheduleSpec, TypeChange, TypePattern, VersionId, WriteContext,
 };
 use jobq_sandbox::plugins::PluginTypes;
-use jobq_worker::{Ceiling, HandlerSource};
+use jobq_worker::HandlerSource;
 
 use super::changes::{self, Action, Detail};
 use super::code::Source;
@@ -31,6 +29,8 @@ pub struct ReleaseDraft {
     pub types: BTreeMap<JobType, Draft>,
     /// The schedules to add or replace.
     pub schedules: Vec<ScheduleSpec>,
+    /// Whether these are all the types and schedules of a project, whose other schedules are therefore removed.
+    pub is_whole_project: bool,
     /// The additional changes that a rollback makes.
     pub(super) undoing: Option<Undoing>,
 }
@@ -43,6 +43,8 @@ pub(super) struct Undoing {
     /// The types to remove, each with a precondition on its newest version.
     pub(super) removed_types: Vec<(JobType, Precondition)>,
     pub(super) removed_schedules: Vec<String>,
+    /// What the undone release did to each schedule that is restored.
+    pub(super) restored_schedules: BTreeMap<String, ScheduleChange>,
 }
 
 /// What a release has done or, after a dry run, would do.
@@ -84,9 +86,9 @@ pub struct ScheduleOutcome {
 }
 
 /// A release that is being put together.
-struct Plan {
-    release: NewRelease,
-    outcome: Outcome,
+pub(super) struct Plan {
+    pub(super) release: NewRelease,
+    pub(super) outcome: Outcome,
     /// The versions that differ from those they replace.
     new_versions: Vec<Checked>,
 }
@@ -94,7 +96,7 @@ struct Plan {
 impl ReleaseDraft {
     /// Returns the draft of a release that deploys `types` and sets `schedules`.
     pub const fn new(types: BTreeMap<JobType, Draft>, schedules: Vec<ScheduleSpec>) -> Self {
-        Self { types, schedules, undoing: None }
+        Self { types, schedules, is_whole_project: false, undoing: None }
     }
 
     /// Returns the names of its job types, including those that its schedules use.
@@ -238,15 +240,10 @@ impl Deployer<'_> {
             }
             self.add_version(&mut plan, checked);
         }
-        for spec in &draft.schedules {
-            self.add_schedule(&mut plan, &spec.name, Some(spec)).await?;
-        }
+        self.plan_schedules(&mut plan, draft).await?;
         if let Some(undoing) = &draft.undoing {
             for (job_type, precondition) in &undoing.removed_types {
                 self.remove_type(&mut plan, job_type, precondition).await?;
-            }
-            for name in &undoing.removed_schedules {
-                self.add_schedule(&mut plan, name, None).await?;
             }
         }
 
@@ -338,29 +335,6 @@ impl Deployer<'_> {
         Ok(())
     }
 
-    /// Sets the schedule `name` to `after`, or removes it.
-    async fn add_schedule(&self, plan: &mut Plan, name: &str, after: Option<&ScheduleSpec>) -> Result<(), DeployError> {
-        let stored = self.store.schedule(name).await?;
-        let is_from_settings = stored.as_ref().is_some_and(|stored| stored.is_from_settings);
-        let before = stored.map(|stored| stored.spec);
-        let action = match Action::between(before.as_ref(), after) {
-            Action::Keep if is_from_settings => Action::Change,
-            action => action,
-        };
-        let details = after.map(|after| changes::schedule_details(before.as_ref(), after)).unwrap_or_default();
-        plan.outcome.schedules.push(ScheduleOutcome { name: name.to_owned(), action, details });
-        if action == Action::Keep {
-            return Ok(());
-        }
-
-        if let Some(spec) = after {
-            let new = new_schedule(spec.clone(), self.types.cloned(), &self.settings);
-            plan.release.schedules.push(new.map_err(|refusal| DeployError::schedule(name, refusal, None))?);
-        }
-        plan.release.contents.schedules.push(ScheduleChange { name: name.to_owned(), before, after: after.cloned() });
-        Ok(())
-    }
-
     async fn running_daemons(&self) -> Result<Vec<Daemon>, DeployError> {
         let mut running = self.store.daemons().await?;
         running.retain(|daemon| daemon.is_running(self.store.now()));
@@ -412,27 +386,4 @@ impl Deployer<'_> {
             }
         }
     }
-}
-
-/// Returns the request that stores a schedule, for a caller that is limited to `types`.
-///
-/// # Errors
-///
-/// Fails if `settings` define a schedule of that name.
-pub fn new_schedule(
-    spec: ScheduleSpec,
-    types: Option<TypeSet>,
-    settings: &Settings,
-) -> Result<NewSchedule, ScheduleRefusal> {
-    if settings.worker.schedules.iter().flatten().any(|configured| configured.name == spec.name) {
-        return Err(ScheduleRefusal::FromSettings);
-    }
-    let quota = match settings.resolve(&spec.job_type).ceiling() {
-        Some((pattern, ceiling)) => Some(PatternQuota { pattern, max: ceiling.max_schedules }),
-        None if types.is_none() => None,
-        None => TypePattern::parse(&spec.job_type)
-            .ok()
-            .map(|pattern| PatternQuota { pattern, max: Ceiling::default().max_schedules }),
-    };
-    Ok(NewSchedule { spec, types, quota })
 }

@@ -109,18 +109,22 @@ impl Deployer<'_> {
 
         let mut schedules = Vec::new();
         let mut removed_schedules = Vec::new();
+        let mut restored_schedules = BTreeMap::new();
         for change in contents.schedules {
-            // So does a schedule.
-            if self.store.schedule(&change.name).await?.is_none() {
+            // So does a schedule. One that the release has removed returns, unless its name has been taken since.
+            if self.store.schedule(&change.name).await?.is_some() != change.after.is_some() {
                 continue;
             }
-            match change.before {
-                Some(spec) => schedules.push(spec),
+            match &change.before {
+                Some(spec) => {
+                    schedules.push(spec.clone());
+                    restored_schedules.insert(change.name.clone(), change);
+                }
                 None => removed_schedules.push(change.name),
             }
         }
-        let undoing = Undoing { owner: owner.clone(), number, removed_types, removed_schedules };
-        Ok(ReleaseDraft { types, schedules, undoing: Some(undoing) })
+        let undoing = Undoing { owner: owner.clone(), number, removed_types, removed_schedules, restored_schedules };
+        Ok(ReleaseDraft { types, schedules, is_whole_project: false, undoing: Some(undoing) })
     }
 
     async fn find_release(&self, owner: &CodeOwner, number: Option<u64>) -> Result<(Release, Later), DeployError> {

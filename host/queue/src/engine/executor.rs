@@ -126,6 +126,16 @@ impl<E: Engine> Executor for E {
             .await
     }
 
+    async fn complete_without_result(
+        &self,
+        receipt: Receipt,
+        reason: String,
+        follow_ups: Vec<NewJob>,
+    ) -> Result<AttemptWrite, StoreError> {
+        self.write(BatchOrder::First, async move |tx| end_attempt::withhold(tx, &receipt, &reason, &follow_ups).await)
+            .await
+    }
+
     async fn fail(
         &self,
         context: &WriteContext,

@@ -49,7 +49,7 @@ pub struct Job {
     pub completed_at: Option<Timestamp>,
     /// What the job's handler returned.
     pub result: Option<String>,
-    /// What went wrong in the latest failed attempt.
+    /// What went wrong in the latest failed attempt, or why a completed job has no result.
     pub error: Option<String>,
     /// When the job was enqueued.
     pub created_at: Timestamp,

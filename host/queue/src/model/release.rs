@@ -105,6 +105,15 @@ pub struct ScheduleChange {
     pub before: Option<ScheduleSpec>,
     /// The schedule after the release, or `None` if the release removes it.
     pub after: Option<ScheduleSpec>,
+    /// Its [`deployed_with`](crate::Schedule::deployed_with) before the release.
+    #[serde(default)]
+    pub deployed_with_before: Option<String>,
+    /// The same after the release.
+    #[serde(default)]
+    pub deployed_with_after: Option<String>,
+    /// Whether a schedule that the release removes was paused, or one that it adds is. A rollback restores the pause.
+    #[serde(default)]
+    pub is_paused: bool,
 }
 
 /// A request to store a release.

@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use crate::{JobRef, Status, TenantName, Timestamp, TypePattern};
 
 /// How long finished jobs are kept; `None` keeps them forever.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Retention {
     /// Completed jobs.
     pub completed: Option<Duration>,
@@ -26,6 +28,17 @@ impl Retention {
             Status::Dead => self.dead,
             Status::Pending | Status::Running | Status::Failed => None,
         }
+    }
+
+    /// Returns the retention that keeps the jobs of each status for `period(status)`.
+    pub fn from_fn(period: impl Fn(Status) -> Option<Duration>) -> Self {
+        Self { completed: period(Status::Completed), cancelled: period(Status::Cancelled), dead: period(Status::Dead) }
+    }
+
+    /// Returns the retention that keeps each job for as long as either this one or `other` does.
+    #[must_use]
+    pub fn longest(self, other: Self) -> Self {
+        Self::from_fn(|status| Some(self.of(status)?.max(other.of(status)?)))
     }
 
     /// Returns the minimum time that a finished job is kept, whatever its status.
@@ -72,12 +85,7 @@ impl RetentionByType {
 
     /// Returns the shortest period of any type, for each status.
     fn shortest(&self) -> Retention {
-        let shortest = |status| self.by_type.values().chain([&self.default]).filter_map(|it| it.of(status)).min();
-        Retention {
-            completed: shortest(Status::Completed),
-            cancelled: shortest(Status::Cancelled),
-            dead: shortest(Status::Dead),
-        }
+        Retention::from_fn(|status| self.by_type.values().chain([&self.default]).filter_map(|it| it.of(status)).min())
     }
 }
 

@@ -39,6 +39,9 @@ pub struct Schedule {
     pub spec: ScheduleSpec,
     /// Whether the schedule is defined in the settings, rather than inserted by an application.
     pub is_from_settings: bool,
+    /// A job type of the project that has deployed the schedule, or `None` if none has. A release of the whole project
+    /// with that type removes the schedule, unless it has the schedule too.
+    pub deployed_with: Option<String>,
     /// The next occurrence, or `None` until a daemon has computed it.
     pub next_at: Option<Timestamp>,
     /// The most recent occurrence.

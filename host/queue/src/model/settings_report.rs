@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::Retention;
+
 /// The outcome of a daemon's latest reload, and what other daemons must know about its settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -20,6 +22,8 @@ pub struct SettingsReport {
     pub limited_types: Vec<String>,
     /// The patterns and the single types whose deployments the daemon is configured to serve. Set by the worker pool.
     pub served_patterns: Vec<String>,
+    /// How long the daemon's settings keep finished jobs. Set by the worker pool.
+    pub retention: Retention,
 }
 
 /// A reason why saved settings aren't in effect.

@@ -208,6 +208,8 @@ pub struct Candidate {
     pub completed_at: Option<Timestamp>,
     /// The combined size of the job's result and error, in bytes.
     pub size: usize,
+    /// Why the job has no result, if it has completed without one.
+    pub withheld: Option<String>,
     /// How the job is related to the waiting job.
     pub relation: Relation,
     /// Whether this job can't finish before the waiting job does, so that the wait would form a cycle.
@@ -225,6 +227,7 @@ impl Candidate {
             status: Status::Cancelled,
             completed_at: None,
             size: 0,
+            withheld: None,
             relation: Relation::Gone,
             is_dependent: false,
         }
@@ -287,5 +290,5 @@ fn refusal(id: &Id, job: Option<&Candidate>, readable: &TypeSet) -> Option<Strin
              the two waits"
         ));
     }
-    None
+    job.withheld.as_ref().map(|reason| format!("job `{id}` has completed, but {reason}"))
 }

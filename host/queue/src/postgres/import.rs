@@ -118,7 +118,8 @@ impl From<Error> for ImportError {
 
 /// Moves a queue from SQLite to PostgreSQL, and returns the number of jobs. This function blocks.
 ///
-/// Both queues are locked against writes during the move, and the file is left as it is. `progress` is called with a
+/// Both queues are locked against writes during the move. The file keeps its rows, but refuses to be opened as a
+/// queue, and refuses new jobs. `progress` is called with a
 /// table's name and the number of its rows that have been sent.
 ///
 /// Stop all daemons that use the file first, or their results will be missing from PostgreSQL.
@@ -131,7 +132,8 @@ pub fn import(
     to: &PostgresOptions,
     mut progress: impl FnMut(&str, u64),
 ) -> Result<i64, ImportError> {
-    let source = Export::begin(from)?;
+    let destination = to.url.to_string();
+    let source = Export::begin(from, &destination)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(OpenError::Io)?;
     let import = async {
         let target = Connection::open(to, None).await.map_err(OpenError::from)?;
@@ -155,8 +157,11 @@ pub fn import(
             }
         }
         sequences::advance(&target).await?;
+        let jobs = source.count("jobs")?;
+        // The file is marked first, so that no crash leaves the jobs runnable in both places.
+        source.finish(&destination)?;
         target.batch_without_timeout(COMMIT).await?;
-        Ok(source.count("jobs")?)
+        Ok(jobs)
     };
     LocalSet::new().block_on(&runtime, import)
 }

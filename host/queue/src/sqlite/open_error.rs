@@ -25,6 +25,18 @@ pub enum OpenError {
         /// The queue's table.
         table: TableName,
     },
+    /// The queue has been moved to another database.
+    #[error(
+        "this queue has moved to {destination}\n\
+         hint: set `queue.database` to that URL. To use this file again, although its jobs may then run twice, run \
+         `DELETE FROM {table}__moved` in it"
+    )]
+    Moved {
+        /// The queue's table.
+        table: TableName,
+        /// The URL of the other database, without its password.
+        destination: String,
+    },
     /// The directory for the database is missing.
     #[error("there is no directory `{}` for the database\nhint: create it, or set `queue.database`", .directory.display())]
     NoDirectory {

@@ -58,8 +58,8 @@ impl SqliteStore {
         let writer = WriterThread::start(connection, options.clone(), files.clone())?;
         Ok(Self {
             readers: Readers::start(files.clone(), writer.checkpointer(), &options)?,
+            watch: ChangeWatcher::start(files.clone(), writer.on_commit())?,
             writer,
-            watch: ChangeWatcher::start(files.clone())?,
             files,
             workers,
             cleaner: CleanerState::default(),

@@ -130,6 +130,14 @@ pub trait Executor: Send + Sync + 'static {
         follow_ups: Vec<NewJob>,
     ) -> Result<AttemptWrite, StoreError>;
 
+    /// Like [`complete`](Self::complete), but stores no result. The job's error says why it has none.
+    async fn complete_without_result(
+        &self,
+        receipt: Receipt,
+        reason: String,
+        follow_ups: Vec<NewJob>,
+    ) -> Result<AttemptWrite, StoreError>;
+
     /// Records a failed attempt. The job becomes failed if it will be retried, and dead otherwise. The attempt counts
     /// towards the job's limit, unless its outcome is [`Stuck`](crate::Outcome::Stuck).
     async fn fail(

@@ -16,6 +16,7 @@ use wasmtime::{CallHook, CallHookHandler, Store, StoreContextMut, UpdateDeadline
 
 use super::halt::{Halt, Interrupt};
 use super::state::Host;
+use crate::typed::allocations::Allocations;
 
 /// The minimum number of host calls between measurements of the host memory that a guest's handles use. A measurement
 /// visits every handle, so the actual interval is this number plus the number of handles, which keeps the average cost
@@ -100,14 +101,33 @@ fn before_guest_call(host: &mut Host) -> wasmtime::Result<()> {
     Ok(())
 }
 
-/// For a typed export, sets how many bytes wasmtime's next copy out of the guest may take.
+/// If wasmtime may copy dynamic values out of the guest, sets how many bytes its next copy may take.
 fn limit_copying(store: &mut StoreContextMut<'_, Host>, event: CallHook) {
-    let host = store.data();
-    let Some(overhead) = host.copy_limit.result_overhead else { return };
-    let room = host.memory.room();
-    let limit =
-        if matches!(event, CallHook::ReturningFromWasm) { room / overhead } else { host.copy_limit.for_call(room) };
+    let host = store.data_mut();
+    let copy_limit = host.copy_limit;
+    let limit = match (event, copy_limit.result_overhead) {
+        (CallHook::ReturningFromWasm, Some(overhead)) => room_for_result(host) / overhead,
+        (CallHook::ReturningFromWasm, None) if copy_limit.has_unknown_imports => copy_limit.usual,
+        (_, None) if !copy_limit.has_unknown_imports => return,
+        _ => copy_limit.for_call(host.memory.room()),
+    };
     store.set_hostcall_fuel(limit);
+}
+
+/// Returns the bytes that a typed export's result may take, now that the guest has returned. If this may have been the
+/// export itself, the guest's clean-up can no longer grow into them.
+fn room_for_result(host: &mut Host) -> usize {
+    match &mut host.copy_limit.allocations {
+        Some(Allocations { count: 0, is_exact }) if host.stacks.is_empty() => {
+            // If the export is still to come, it needs memory too.
+            host.memory.reserve_for_result(if *is_exact { 1 } else { 2 })
+        }
+        Some(Allocations { count, .. }) if host.stacks.is_empty() => {
+            *count -= 1;
+            host.memory.room()
+        }
+        _ => host.memory.room(),
+    }
 }
 
 /// Ends the current host call, if there is one, and tells the profiler where the guest has been since the last event.
@@ -122,13 +142,14 @@ fn observe(store: &mut StoreContextMut<'_, Host>, event: CallHook) {
 
 fn on_call_event(store: &mut StoreContextMut<'_, Host>, event: CallHook) -> wasmtime::Result<Next> {
     observe(store, event);
+    if matches!(event, CallHook::ReturningFromWasm) {
+        store.data_mut().stacks.leave();
+    }
     limit_copying(store, event);
-    let host = store.data_mut();
     match event {
         CallHook::CallingHost => return before_call(store),
-        CallHook::CallingWasm => before_guest_call(host)?,
-        CallHook::ReturningFromWasm => host.stacks.leave(),
-        CallHook::ReturningFromHost => {}
+        CallHook::CallingWasm => before_guest_call(store.data_mut())?,
+        CallHook::ReturningFromWasm | CallHook::ReturningFromHost => {}
     }
     Ok(Next::Continue)
 }

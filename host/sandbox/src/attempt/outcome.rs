@@ -67,6 +67,8 @@ impl AttemptReport {
 pub enum GuestOutcome {
     /// The handler returned a result.
     Completed(String),
+    /// The handler has done its work, but its result must not be stored. The text says why.
+    Withheld(String),
     /// The handler returned an error, or its return value was unusable.
     Failed {
         /// What went wrong.
@@ -97,6 +99,19 @@ pub enum GuestOutcome {
 }
 
 impl GuestOutcome {
+    /// Returns the outcome of a handler whose result contains the secret `name`.
+    pub fn with_secret_in_result(name: &str) -> Self {
+        Self::Withheld(format!(
+            "the result is withheld, because it contains the secret {name}; leave that out of the result, or give the \
+             secret a value that no other text contains"
+        ))
+    }
+
+    /// Returns whether the job completes, with or without a result.
+    pub const fn is_completed(&self) -> bool {
+        matches!(self, Self::Completed(_) | Self::Withheld(_))
+    }
+
     /// A failure that is retried after the backoff of the type.
     pub(crate) fn failed(message: String) -> Self {
         Self::Failed { message, after: None }
@@ -222,11 +237,7 @@ impl EndedAttempt<'_> {
         }
     }
 
-    fn handler_returned(&self, mut result: String) -> GuestOutcome {
-        // An oversized result is discarded anyway, and searching it for secrets could take seconds.
-        if result.len() <= self.limits.max_result {
-            result = self.output.secrets().redact_result(result);
-        }
+    fn handler_returned(&self, result: String) -> GuestOutcome {
         if result.len() > self.limits.max_result {
             return self.result_too_large(result.len() as u64);
         }
@@ -447,6 +458,12 @@ impl EndedAttempt<'_> {
                  once, or {}{frames}",
                 self.limits.max_handles.saturating_mul(COMPONENT_HANDLES_FACTOR),
                 self.raise_handles()
+            )))
+        } else if self.copy_limit.has_unknown_imports && cause.to_string().contains(TOO_MUCH_DATA) {
+            Some(GuestOutcome::Trapped(format!(
+                "it passed too much to the host in one call: with unknown imports, the limit is an eighth of its free \
+                 memory, up to {}; split the data, or raise `memory`{frames}",
+                ByteSize::b(self.copy_limit.usual as u64)
             )))
         } else if error.is::<WasmBacktrace>() && cause.to_string().contains(TOO_MUCH_DATA) {
             Some(GuestOutcome::Trapped(format!(

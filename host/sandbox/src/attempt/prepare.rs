@@ -82,6 +82,7 @@ impl Sandbox {
             follow_ups: FollowUpGate::new(call.job_type.clone(), grants, services.follow_ups),
             steps: StepGate::new(services.steps, grants.secrets.clone()),
             returned: None,
+            secret_in_bytes: None,
             sample: None,
             times: Times { enqueued_at: call.enqueued_at, scheduled_at: call.scheduled_at, started_at },
             limits: limits.clone(),
@@ -194,6 +195,7 @@ fn new_store(plugin: &Plugin, host: Host) -> Store<Host> {
         store.data_mut().memory.trap_on_refusal();
     }
     store.data_mut().copy_limit.usual = max_copy;
+    store.data_mut().copy_limit.has_unknown_imports = plugin.linked().has_unknown_imports;
     store.set_hostcall_fuel(max_copy);
     store.set_max_component_handles(max_handles);
     checkpoint::install(&mut store);

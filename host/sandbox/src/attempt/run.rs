@@ -101,7 +101,7 @@ impl Sandbox {
         let usage = usage.unwrap_or_else(|| Usage::new(plugin.minimum_memory() as usize, start));
         let mut instance = Instance { key, store, usage };
         let verdict = match report.outcome {
-            GuestOutcome::Completed(_) => instance.finish_attempt().await,
+            GuestOutcome::Completed(_) | GuestOutcome::Withheld(_) => instance.finish_attempt().await,
             _ => Err(Discard::NotCompleted),
         };
         match verdict {
@@ -185,6 +185,12 @@ impl Sandbox {
             };
             report.duration = start.elapsed();
         }
+
+        if let GuestOutcome::Completed(result) = &report.outcome
+            && let Some(name) = store.data().attempt.secret_in_bytes.as_deref().or(output.secrets().whole_in(result))
+        {
+            report.outcome = GuestOutcome::with_secret_in_result(name);
+        }
         report
     }
 }
@@ -226,8 +232,7 @@ async fn publish(stdout: StdoutFile, deadline: Instant, output: &Output) -> Resu
     }
 
     let deadline = deadline.max(Instant::now() + RENAME);
-    let result = until(deadline, output.handle(), stdout.publish()).await.map_err(interrupted)??;
-    Ok(output.secrets().redact_result(result))
+    Ok(until(deadline, output.handle(), stdout.publish()).await.map_err(interrupted)??)
 }
 
 /// Waits for a free slot; `None` if the attempt is stopped first.

@@ -40,6 +40,8 @@ use crate::services::continuation::{Spent, Standing, share};
 use crate::services::follow_ups::FollowUpGate;
 use crate::services::memory_steps::MemorySteps;
 use crate::services::step_gate::StepGate;
+use crate::typed::allocations::Allocations;
+use crate::typed::footprint::MAX_OVERHEAD_WITHOUT_FLAGS;
 
 /// The host's side of one instance. Everything but [`attempt`](Self::attempt) lasts as long as the instance does.
 pub(crate) struct Host {
@@ -87,14 +89,21 @@ pub(crate) struct CopyLimit {
     /// Like `result_overhead`, for the arguments of other host calls. This is set only for an async typed export,
     /// because the host call that passes its result can't be distinguished from the others.
     pub(crate) call_overhead: Option<usize>,
+    /// Whether the guest has unknown imports. wasmtime copies their arguments as dynamic values before they trap, and
+    /// such a call can't be distinguished from the others.
+    pub(crate) has_unknown_imports: bool,
+    /// The calls of its allocator that precede a synchronous typed export, as far as they are still to come.
+    pub(crate) allocations: Option<Allocations>,
 }
 
 impl CopyLimit {
     /// Returns the limit for a host call, if the guest has `room` bytes of free memory.
     pub(super) fn for_call(self, room: usize) -> usize {
-        let Some((of_result, of_call)) = self.result_overhead.zip(self.call_overhead) else { return self.usual };
+        let usual =
+            if self.has_unknown_imports { self.usual.min(room / MAX_OVERHEAD_WITHOUT_FLAGS) } else { self.usual };
+        let Some((of_result, of_call)) = self.result_overhead.zip(self.call_overhead) else { return usual };
         // A call may exceed the usual limit only if its values would fit into `room` regardless of their type.
-        self.usual.max(room / of_call).min(room / of_result)
+        usual.max(room / of_call).min(room / of_result)
     }
 }
 
@@ -107,6 +116,8 @@ pub(crate) struct Attempt {
     pub(crate) steps: StepGate,
     /// The handler's return value, if the guest reported it before finishing its other work.
     pub(crate) returned: Option<Result<String, JobError>>,
+    /// A secret in the bytes that a typed export has returned, which Base64 hides in the result.
+    pub(crate) secret_in_bytes: Option<String>,
     /// The frames that the engine of a script last reported.
     pub(crate) sample: Option<Sample>,
     pub(crate) times: Times,
@@ -291,8 +302,14 @@ mod tests {
 
     #[test]
     fn an_async_function_gets_more_than_the_usual_limit_only_if_any_values_would_fit() {
-        let limit = CopyLimit { usual: 32, result_overhead: Some(2), call_overhead: Some(8) };
+        let limit = CopyLimit { usual: 32, result_overhead: Some(2), call_overhead: Some(8), ..CopyLimit::default() };
         assert_eq!([16, 128, 800].map(|room| limit.for_call(room)), [8, 32, 100]);
         assert_eq!(CopyLimit { call_overhead: None, ..limit }.for_call(16), 32);
+    }
+
+    #[test]
+    fn the_arguments_of_an_unknown_import_fit_into_the_free_memory() {
+        let limit = CopyLimit { usual: 32, has_unknown_imports: true, ..CopyLimit::default() };
+        assert_eq!([16, 800].map(|room| limit.for_call(room)), [2, 32]);
     }
 }

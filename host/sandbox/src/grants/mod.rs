@@ -4,6 +4,7 @@ pub(crate) mod address;
 pub(crate) mod header;
 pub(crate) mod origin;
 pub(crate) mod secrets;
+mod spellings;
 pub(crate) mod tcp;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,6 +42,18 @@ pub struct Grants {
     /// What restores the type's network and write access, such as a flag, if the caller has withheld it. A denial
     /// names this instead of a setting, which the type may already have.
     pub restored_by: Option<&'static str>,
+    /// How much the kernel may hold for each connection.
+    pub socket_buffers: SocketBuffers,
+}
+
+/// The sizes of the kernel's buffers for a guest's connections.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum SocketBuffers {
+    /// The kernel grows them as the path requires.
+    #[default]
+    Growing,
+    /// They are small, and count against `memory`.
+    Fixed,
 }
 
 impl Grants {
@@ -55,6 +68,48 @@ impl Grants {
         plain.chain(self.secrets.values().map(|(name, value)| (name, value.reveal())))
     }
 
+    /// Returns what both these grants and `newer` allow. A secret or a header that both have gets its newer value.
+    #[must_use]
+    pub fn common_with(&self, newer: &Self) -> Self {
+        // This names every field, so that a new grant doesn't compile until it has a rule.
+        let Self {
+            env,
+            secrets,
+            dirs,
+            http,
+            http_ceiling,
+            headers,
+            tcp,
+            private_hosts,
+            enqueue,
+            restored_by,
+            socket_buffers,
+        } = self;
+        let has_header =
+            |new: &&SecretHeader| headers.iter().any(|old| old.origin == new.origin && old.name == new.name);
+        let shared_dir = |old: &DirGrant| {
+            let new = newer.dirs.iter().find(|new| new.host == old.host && new.guest == old.guest)?;
+            Some(DirGrant { write: old.write && new.write, ..old.clone() })
+        };
+        let includes_type = |wider: &String, name: &String| {
+            wider == name || wider.strip_suffix('*').is_some_and(|prefix| name.starts_with(prefix))
+        };
+        let secrets = newer.secrets.values().filter(|(name, _)| secrets.names().any(|old| old == *name));
+        Self {
+            env: env.clone().into_iter().filter(|(name, _)| newer.env.contains_key(name)).collect(),
+            secrets: secrets.map(|(name, value)| (name.to_owned(), value.clone())).collect(),
+            dirs: dirs.iter().filter_map(shared_dir).collect(),
+            http: narrower(http, &newer.http, HttpGrant::includes),
+            http_ceiling: http_ceiling.clone(),
+            headers: newer.headers.iter().filter(has_header).cloned().collect(),
+            tcp: narrower(tcp, &newer.tcp, TcpGrant::eq),
+            private_hosts: narrower(private_hosts, &newer.private_hosts, PrivateHost::eq),
+            enqueue: BTreeSet::from_iter(narrower(enqueue, &newer.enqueue, includes_type)),
+            restored_by: *restored_by,
+            socket_buffers: *socket_buffers,
+        }
+    }
+
     /// Returns whether an HTTP or TCP grant leads to `listener`. Names other than `localhost` aren't resolved.
     pub fn names_listener(&self, listener: SocketAddr) -> bool {
         let http_peers = self.http.iter().filter_map(HttpGrant::peer);
@@ -67,6 +122,22 @@ impl Grants {
         }
         false
     }
+}
+
+/// Returns each grant of either list that some grant of the other `includes`.
+fn narrower<'a, T: Clone + PartialEq + 'a>(
+    old: impl IntoIterator<Item = &'a T> + Copy,
+    new: impl IntoIterator<Item = &'a T> + Copy,
+    includes: impl Fn(&T, &T) -> bool,
+) -> Vec<T> {
+    let kept = old.into_iter().filter(|grant| new.into_iter().any(|wider| includes(wider, grant)));
+    let mut common: Vec<T> = kept.cloned().collect();
+    for grant in new {
+        if !common.contains(grant) && old.into_iter().any(|wider| includes(wider, grant)) {
+            common.push(grant.clone());
+        }
+    }
+    common
 }
 
 /// A host directory that a guest can access.

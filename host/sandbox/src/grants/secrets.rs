@@ -1,4 +1,5 @@
-//! Values that only the guest may read. The host replaces each secret in the guest's output with the secret's name.
+//! Values that only the guest may read. The host replaces each secret in the guest's logs and errors with its
+//! name, and withholds a result that has one.
 //!
 //! This prevents accidental leaks into logs and results. A guest that encodes a secret, or prints half of it, leaks it.
 
@@ -8,6 +9,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use tokio::runtime::{Handle, RuntimeFlavor};
+
+use super::spellings::{Extent, Spelling, spellings_of};
 
 /// The minimum length of a secret, in bytes. Shorter values would match unrelated text and be redacted there.
 pub const MIN_SECRET_LEN: usize = 8;
@@ -26,11 +29,6 @@ const SLOW_SEARCH: usize = 16 << 20;
 /// These libraries log on a guest's behalf. The guest could flood the log through them, and their lines can contain the
 /// guest's secrets.
 pub const LOG_BOUNDS: [&str; 3] = ["wasmtime_wasi=off", "wiggle=off", "h2=off"];
-
-/// The punctuation that each common URL encoder leaves unescaped. In order: an encoder that escapes everything, PHP's
-/// `urlencode`, RFC 3986, Python's `quote`, HTML forms, `encodeURIComponent`, Go's `PathEscape`, and `encodeURI`.
-const UNESCAPED_IN_URLS: [&str; 8] =
-    ["", "-_.", "-_.~", "-_.~/", "-_.*", "-_.~!*'()", "-_.~$&+=:@", "-_.~!*'();,/?:@&=+$#"];
 
 /// A value that `Debug` doesn't show.
 #[derive(Clone, PartialEq, Eq)]
@@ -64,13 +62,6 @@ struct Known {
     spellings: Vec<Spelling>,
 }
 
-/// One way a secret may be written, and the name that replaces it.
-#[derive(PartialEq, Eq)]
-struct Spelling {
-    text: String,
-    name: String,
-}
-
 impl Secrets {
     /// Returns whether there are no secrets.
     pub fn is_empty(&self) -> bool {
@@ -86,11 +77,9 @@ impl Secrets {
         self.0.iter().flat_map(|known| known.values.iter().map(|(name, value)| (name.as_str(), value)))
     }
 
-    /// Returns the name of a secret that occurs in `text`, if any does.
+    /// Returns the name of a secret that occurs in `text`, if any does, or any of its lines.
     pub(crate) fn found_in(&self, text: &str) -> Option<&str> {
-        let known = self.0.as_ref()?;
-        let found = known.search(text, || known.spellings.iter().find(|spelling| text.contains(&spelling.text)));
-        found.map(|spelling| spelling.name.as_str())
+        self.find(text, Extent::Part)
     }
 
     /// Returns the name of a secret that occurs in `text`, if any does. A long text is searched in slices, yielding
@@ -128,7 +117,7 @@ impl Secrets {
     }
 
     /// Replaces each secret in `text` with `[secret NAME]`.
-    pub(crate) fn redact(&self, text: String) -> String {
+    pub fn redact(&self, text: String) -> String {
         let Some(known) = &self.0 else { return text };
         known.search(&text, || known.redact(&text)).unwrap_or(text)
     }
@@ -146,14 +135,17 @@ impl Secrets {
         redacted
     }
 
-    /// Redacts a job's result. If redacting would make valid JSON invalid, because the secret wasn't inside a string,
-    /// the whole result becomes the JSON string `"[secret NAME]"`.
-    pub(crate) fn redact_result(&self, text: String) -> String {
-        let Some(name) = self.found_in(&text) else { return text };
-        let whole = format!("\"[secret {name}]\"");
-        let was_json = is_json(&text);
-        let redacted = self.redact(text);
-        if was_json && !is_json(&redacted) { whole } else { redacted }
+    /// Returns the name of a secret that `result` contains as a whole. A result is never rewritten, because its reader
+    /// would take that for the handler's, so such a result has to be withheld.
+    pub fn whole_in(&self, result: &str) -> Option<&str> {
+        self.find(result, Extent::Whole)
+    }
+
+    fn find(&self, text: &str, at_least: Extent) -> Option<&str> {
+        let known = self.0.as_ref()?;
+        let mut spellings = known.spellings.iter().filter(|spelling| spelling.extent >= at_least);
+        let found = known.search(text, || spellings.find(|spelling| text.contains(&spelling.text)));
+        found.map(|spelling| spelling.name.as_str())
     }
 
     /// How many bytes at the end of `text` could be the beginning of a secret.
@@ -225,75 +217,9 @@ impl fmt::Debug for Known {
     }
 }
 
-fn is_json(text: &str) -> bool {
-    serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok()
-}
-
 /// The length of the longest proper prefix of `spelling` that `text` ends with.
 fn longest_prefix_at_end(spelling: &[u8], text: &[u8]) -> usize {
     (1..spelling.len().min(text.len() + 1)).rev().find(|&len| text.ends_with(&spelling[..len])).unwrap_or(0)
-}
-
-/// Returns the spellings of a secret that redaction looks for.
-///
-/// The spellings are the whole value and each of its lines, because stderr is logged line by line. Each is matched both
-/// unchanged and as JSON encoders escape it. Each is also matched double-escaped, as in JSON that is nested in a JSON
-/// string, such as a logged request body. The whole value is also matched percent-encoded.
-fn spellings_of(name: &str, value: &str) -> Vec<Spelling> {
-    let lines = value.lines().map(str::trim).filter(|line| line.len() >= MIN_SECRET_LEN);
-    let mut texts: Vec<String> = Vec::new();
-    for plain in std::iter::once(value).chain(lines) {
-        let json = in_json(plain);
-        let spellings = [json.replace('/', "\\/"), for_html(&json), json];
-        for text in spellings {
-            let lower = in_ascii(&text, |unit| format!("\\u{unit:04x}"));
-            let upper = in_ascii(&text, |unit| format!("\\u{unit:04X}"));
-            for text in [text, lower, upper] {
-                let nested = in_json(&text);
-                texts.extend([nested.replace('/', "\\/"), nested, text]);
-            }
-        }
-        // Also match the secret in lower case, because a URL parser converts it to that if it is used in a host name.
-        texts.extend([plain.to_owned(), plain.to_ascii_lowercase()]);
-    }
-
-    for unescaped in UNESCAPED_IN_URLS {
-        let upper = in_url(value, unescaped, |byte| format!("%{byte:02X}"));
-        let lower = in_url(value, unescaped, |byte| format!("%{byte:02x}"));
-        texts.extend([upper.replace("%20", "+"), lower.replace("%20", "+"), upper, lower]);
-    }
-
-    texts.sort();
-    texts.dedup();
-    texts.into_iter().map(|text| Spelling { text, name: name.to_owned() }).collect()
-}
-
-fn in_url(text: &str, unescaped: &str, escape: impl Fn(u8) -> String) -> String {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || unescaped.as_bytes().contains(&byte);
-    text.bytes().map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { escape(byte) }).collect()
-}
-
-fn in_json(text: &str) -> String {
-    let quoted = serde_json::Value::from(text).to_string();
-    quoted[1..quoted.len() - 1].to_owned()
-}
-
-/// Escapes `json` like the encoders that produce HTML-safe JSON, such as Go's.
-fn for_html(json: &str) -> String {
-    json.replace('&', "\\u0026").replace('<', "\\u003c").replace('>', "\\u003e")
-}
-
-/// Escapes `json` like the encoders that emit only ASCII. `escape` formats one UTF-16 code unit.
-fn in_ascii(json: &str, escape: impl Fn(&mut u16) -> String) -> String {
-    let mut text = String::with_capacity(json.len());
-    for c in json.chars() {
-        if c.is_ascii() {
-            text.push(c);
-        } else {
-            text.extend(c.encode_utf16(&mut [0; 2]).iter_mut().map(&escape));
-        }
-    }
-    text
 }
 
 #[cfg(test)]
@@ -383,15 +309,6 @@ mod tests {
                 .search(&"x".repeat(SLOW_SEARCH + 1), || receiver.recv_timeout(std::time::Duration::from_secs(60)))
         });
         searching.await.unwrap().unwrap();
-    }
-
-    #[test]
-    fn a_redacted_result_stays_json() {
-        let secrets = secrets("12345678");
-        assert_eq!(secrets.redact_result(r#"{"k":"12345678"}"#.into()), r#"{"k":"[secret KEY]"}"#);
-        assert_eq!(secrets.redact_result(r#"{"k":12345678}"#.into()), r#""[secret KEY]""#);
-        assert_eq!(secrets.redact_result("text 12345678".into()), "text [secret KEY]");
-        assert_eq!(secrets.redact_result("1.0".into()), "1.0");
     }
 
     #[test]

@@ -50,6 +50,7 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     config::add_to_linker(&mut linker)?;
     logging::add_to_linker(&mut linker)?;
     engine::add_to_linker(&mut linker)?;
+    files::modes::add_to_linker(&mut linker)?;
     ReusableJobHandler::add_to_linker::<_, HasSelf<Host>>(&mut linker, |host| host)?;
 
     // These two interfaces wait for the database, so link them again to record their calls.

@@ -51,6 +51,8 @@ pub(crate) struct Memory {
     in_host: usize,
     /// The part of `used` that the arguments of a typed export take in the host.
     arguments: usize,
+    /// The free bytes that a typed export's result may have taken, once that is possible.
+    reserved: Option<usize>,
     peak: usize,
     refused: Option<Refused>,
     /// The error from the first growth that was within the limit, but that the operating system refused.
@@ -76,6 +78,7 @@ impl Memory {
             used: 0,
             in_host: 0,
             arguments: 0,
+            reserved: None,
             peak: 0,
             refused: None,
             refused_by_host: None,
@@ -124,6 +127,16 @@ impl Memory {
         self.arguments = bytes.saturating_sub(HOST_ALLOWANCE);
         self.used += self.arguments;
         self.peak = self.peak.max(self.used);
+    }
+
+    /// Keeps the guest from growing into one of `parts` equal parts of its free memory, unless this has been done, and
+    /// returns the bytes that a result may take. The guest's clean-up can always grow a little.
+    pub(crate) fn reserve_for_result(&mut self, parts: usize) -> usize {
+        *self.reserved.get_or_insert(self.limit.saturating_sub(self.used) / parts) + HOST_ALLOWANCE
+    }
+
+    pub(crate) fn release_reserve(&mut self) {
+        self.reserved = None;
     }
 
     /// Updates the peak for a typed export's result, which takes `bytes` of the [`room`](Self::room). The result fitted
@@ -185,7 +198,8 @@ impl Memory {
 
     fn grow(&mut self, by: usize) -> bool {
         let total = self.used.saturating_add(by);
-        if total > self.limit {
+        let reserved = self.reserved.unwrap_or(0).saturating_sub(HOST_ALLOWANCE);
+        if total > self.limit.saturating_sub(reserved) {
             self.refused.get_or_insert(Refused::Bytes { used: self.used, wanted: by, arguments: self.arguments });
             return false;
         }

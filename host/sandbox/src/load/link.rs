@@ -91,7 +91,7 @@ impl Sandbox {
         let minimum_table = required.and_then(|required| required.max_initial_table_size).unwrap_or(0);
         self.capacity().check(minimum_memory, minimum_table)?;
 
-        let (entry, imports) = match program {
+        let (entry, imports, has_unknown_imports) = match program {
             Some(_) if export.is_some() => return Err(ExportError::NotComponent.into()),
             Some(program) => {
                 // A core module starts with an empty placeholder directory as its root and its `/tmp`. Create the
@@ -101,7 +101,7 @@ impl Sandbox {
                 if core_program::uses_wasi(&program) {
                     imports.push(PREVIEW1.to_owned());
                 }
-                (Entry::CoreProgram(core_program::link(&pool.preview1, &program, unknown_imports)?), imports)
+                (Entry::CoreProgram(core_program::link(&pool.preview1, &program, unknown_imports)?), imports, false)
             }
             None => link_component(&pool.linker, component, unknown_imports, export.as_deref())?,
         };
@@ -109,17 +109,27 @@ impl Sandbox {
         let engine = pool.engine.clone();
         let slots = Arc::clone(&pool.slots);
         let debug_info = debug_info.map(Arc::new);
-        Ok(Plugin::new(Linked { entry, metering, engine, slots, imports, minimum_memory, minimum_table, debug_info }))
+        Ok(Plugin::new(Linked {
+            entry,
+            metering,
+            engine,
+            slots,
+            imports,
+            has_unknown_imports,
+            minimum_memory,
+            minimum_table,
+            debug_info,
+        }))
     }
 }
 
-/// Links a component, and returns its entry point and the names of its imports.
+/// Links a component, and returns its entry point, the names of its imports, and whether any is unknown.
 fn link_component(
     linker: &Linker<Host>,
     component: &Component,
     unknown_imports: UnknownImports,
     export: Option<&str>,
-) -> Result<(Entry, Vec<String>), LoadError> {
+) -> Result<(Entry, Vec<String>, bool), LoadError> {
     let (imports, exports) = names(component);
     // This check also covers functions that the linker defines but `bounds.txt` doesn't list, such as those that a
     // wasmtime upgrade adds.
@@ -129,7 +139,7 @@ fn link_component(
         trap_in_component(linker.to_mut(), &unknown).map_err(|error| wrong_import(&error, &imports))?;
     }
     let linked = linker.instantiate_pre(component).map_err(|error| wrong_import(&error, &imports))?;
-    Ok((entry(linked, &exports, export)?, imports))
+    Ok((entry(linked, &exports, export)?, imports, !unknown.is_empty()))
 }
 
 /// Selects the function that jobs call: the `wanted` one, or else a standard export, or else the only one.

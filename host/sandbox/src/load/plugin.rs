@@ -53,6 +53,8 @@ pub(crate) struct Linked {
     pub(crate) engine: Engine,
     pub(crate) slots: Arc<Semaphore>,
     pub(crate) imports: Vec<String>,
+    /// Whether it is a component with imports that trap.
+    pub(crate) has_unknown_imports: bool,
     pub(crate) minimum_memory: u64,
     pub(crate) minimum_table: u64,
     pub(crate) debug_info: Option<Arc<DebugInfo>>,

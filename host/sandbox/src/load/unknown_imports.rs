@@ -15,6 +15,7 @@ use super::missing_imports::{ItemKind, UnknownImport, contract_remedy, patch, sh
 use crate::attempt::state::Host;
 use crate::bindings::CONTRACT;
 use crate::imports::bounds::{self, WASI_VERSION, WASI3_VERSION};
+use crate::imports::files::modes;
 use crate::imports::{config, logging};
 use crate::script::bindings as engine;
 
@@ -177,7 +178,8 @@ fn is_served(interface: &str) -> bool {
     if has_fixed_names(interface) {
         return config::NAMES.contains(&interface)
             || logging::NAMES.contains(&interface)
-            || engine::IMPORTS.contains(&interface);
+            || engine::IMPORTS.contains(&interface)
+            || interface == modes::INTERFACE;
     }
     let minor = linked_version(interface).trim_end_matches(char::is_numeric);
     bounds::has_package_of(interface) && patch(interface, &format!("@{minor}")).is_some()
@@ -188,4 +190,5 @@ fn has_fixed_names(interface: &str) -> bool {
     interface.starts_with("wasi:config/")
         || interface.starts_with("wasi:logging/")
         || engine::IMPORTS.contains(&interface)
+        || interface == modes::INTERFACE
 }

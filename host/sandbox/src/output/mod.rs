@@ -168,7 +168,7 @@ impl Output {
         if tail.is_binary() { "(binary data)".to_owned() } else { tail.text(&self.secrets) }
     }
 
-    /// Takes a program's stdout for use as its result, with one trailing newline removed and secrets redacted.
+    /// Takes a program's stdout for use as its result, with one trailing newline removed.
     pub(crate) fn take_stdout(&self) -> Stdout {
         let Some(CollectedStdout { mut bytes, max, total }) = self.kept().result.take() else {
             return Stdout::Whole(Vec::new());
@@ -181,11 +181,7 @@ impl Output {
             return Stdout::TooLarge(total);
         }
 
-        Stdout::Whole(match String::from_utf8(bytes) {
-            Ok(result) => self.secrets.redact_result(result).into_bytes(),
-            // Output that isn't UTF-8 fails the attempt and is never shown, so it needs no redaction.
-            Err(error) => error.into_bytes(),
-        })
+        Stdout::Whole(bytes)
     }
 
     fn kept(&self) -> MutexGuard<'_, Kept> {

@@ -45,6 +45,7 @@ impl ScriptEngine {
             engine: engine.engine.clone(),
             slots: Arc::clone(&engine.slots),
             imports: engine.imports.clone(),
+            has_unknown_imports: engine.has_unknown_imports,
             minimum_table: engine.minimum_table,
             debug_info: None,
         })

@@ -175,7 +175,7 @@ impl StepGate {
         tries: Option<u32>,
     ) -> Result<Option<StepFailure>, StepError> {
         self.check_open(name)?;
-        let failure = self.redacted(failure).within_limits();
+        let failure = failure.redacted(&self.secrets).within_limits();
         let retry = self.unless_held_up(name, retry);
         let is_final = self.steps.fail(name, failure.clone(), retry, tries).await?;
         self.pace.note_end();
@@ -307,13 +307,6 @@ impl StepGate {
     fn refusal(&self, error: StepError, kind: &str, name: &str) -> Refusal {
         let (name, _) = self.secrets.redact_truncated(name.to_owned(), StepLimits::NAME);
         error.of(kind, &name)
-    }
-
-    fn redacted(&self, failure: StepFailure) -> StepFailure {
-        let (name, _) = self.secrets.redact_truncated(failure.name, StepLimits::NAME);
-        let (message, _) = self.secrets.redact_truncated(failure.message, StepLimits::MESSAGE);
-        let code = failure.code.filter(|code| self.secrets.found_in(code).is_none());
-        StepFailure { name, message, code, status: failure.status }
     }
 
     fn check_open(&self, name: &str) -> Result<(), StepError> {

@@ -7,6 +7,7 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
 use super::continuation::Continuation;
+use crate::grants::secrets::Secrets;
 
 /// Limits of the steps of one job.
 #[derive(Clone, Copy, Debug)]
@@ -120,6 +121,15 @@ pub struct StepFailure {
 }
 
 impl StepFailure {
+    /// Replaces the `secrets` in the name and the message, and drops a code that has one.
+    #[must_use]
+    pub fn redacted(self, secrets: &Secrets) -> Self {
+        let (name, _) = secrets.redact_truncated(self.name, StepLimits::NAME);
+        let (message, _) = secrets.redact_truncated(self.message, StepLimits::MESSAGE);
+        let code = self.code.filter(|code| secrets.found_in(code).is_none());
+        Self { name, message, code, status: self.status }
+    }
+
     /// Cuts the name and the message to their [limits](StepLimits), and drops a code that is too long or invalid.
     #[must_use]
     pub fn within_limits(mut self) -> Self {

@@ -4,10 +4,13 @@ use std::fs::{self, File};
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use rustix::fs::{AtFlags, CWD, MemfdFlags, Mode, OFlags, StatVfsMountFlags, linkat, memfd_create, openat, statvfs};
 use rustix::process::{Resource, Rlimit, getrlimit, setpriority_process, setrlimit};
 use rustix::thread::gettid;
+use socket2::SockRef;
+use tokio::net::TcpStream;
 
 /// The directories through which a process can read its own memory, environment or open files.
 pub const PROCESS_DIRS: &[&str] = &["/proc"];
@@ -104,6 +107,16 @@ impl EmptyDir {
     pub(crate) fn path(&self) -> PathBuf {
         path_of(&self.0)
     }
+}
+
+/// Makes `socket` writable only while it has sent everything that was written to it.
+pub(crate) fn be_writable_only_when_sent(socket: &TcpStream) {
+    _ = SockRef::from(socket).set_tcp_notsent_lowat(1);
+}
+
+/// Makes the kernel drop the connection once its data has gone unacknowledged for `timeout`.
+pub(crate) fn give_up_sending_after(socket: &TcpStream, timeout: Duration) {
+    _ = SockRef::from(socket).set_tcp_user_timeout(Some(timeout));
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use self::linux as system;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 use self::portable as system;
 pub(crate) use self::system::{
-    EmptyDir, anonymous_file, create_linkable, fd_limit, groups, is_mounted_noexec, limit_memory, link_open_file,
-    mapping_limit, private_memory,
+    EmptyDir, anonymous_file, be_writable_only_when_sent, create_linkable, fd_limit, give_up_sending_after, groups,
+    is_mounted_noexec, limit_memory, link_open_file, mapping_limit, private_memory,
 };
 pub use self::system::{HIDDEN_PARENTS, PROCESS_DIRS, is_being_written, set_thread_nice};

@@ -129,3 +129,9 @@ impl EmptyDir {
         self.0.path.clone()
     }
 }
+
+/// Does nothing, so a socket is writable while its buffer has room.
+pub(crate) const fn be_writable_only_when_sent(_socket: &tokio::net::TcpStream) {}
+
+/// Does nothing, so the system's own timeout applies.
+pub(crate) const fn give_up_sending_after(_socket: &tokio::net::TcpStream, _timeout: std::time::Duration) {}

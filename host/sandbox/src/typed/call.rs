@@ -7,15 +7,17 @@ use bytesize::ByteSize;
 use wasmtime::Store;
 use wasmtime::component::{Component, ComponentExportIndex, Func, InstancePre, Val};
 
+use super::allocations::Allocations;
 use super::arguments::{Arguments, PayloadError, arguments};
 use super::exports::{ExportError, select, with_exports};
 use super::footprint::{MAX_OVERHEAD_WITHOUT_FLAGS, counted_size, overhead};
-use super::json::to_json;
+use super::json::{secret_in_bytes, to_json};
 use super::signature::{Signature, Type};
 use crate::attempt::outcome::GuestReturn;
 use crate::attempt::state::{Attempt, CopyLimit, Host};
 use crate::attempt::tasks;
 use crate::bindings::jobq::handler::types::{DelayedRetry, JobError};
+use crate::grants::secrets::Secrets;
 use crate::limits::memory::ValuesExceedMemory;
 use crate::services::steps::Refusal;
 
@@ -74,7 +76,7 @@ impl TypedExport {
         store.data_mut().memory.set_argument_bytes(size * COPIES);
 
         let function = self.instantiate(store).await?;
-        store.data_mut().copy_limit = self.copy_limit(store.data().copy_limit.usual);
+        store.data_mut().copy_limit = self.copy_limit(store.data().copy_limit, &values);
         let returned = if self.is_async() {
             self.call_async(store, function, values).await?
         } else {
@@ -104,9 +106,12 @@ impl TypedExport {
 
     /// A synchronous function's result is copied after it has returned. An asynchronous one passes its result to a host
     /// call, which can't be distinguished from other host calls.
-    fn copy_limit(&self, usual: usize) -> CopyLimit {
-        let call_overhead = self.is_async().then_some(MAX_OVERHEAD_WITHOUT_FLAGS);
-        CopyLimit { usual, result_overhead: Some(self.result_overhead), call_overhead }
+    fn copy_limit(&self, limit: CopyLimit, arguments: &[Val]) -> CopyLimit {
+        let limit = CopyLimit { result_overhead: Some(self.result_overhead), ..limit };
+        if self.is_async() {
+            return CopyLimit { call_overhead: Some(MAX_OVERHEAD_WITHOUT_FLAGS), ..limit };
+        }
+        CopyLimit { allocations: Some(Allocations::of(arguments, &self.signature.parameters)), ..limit }
     }
 
     async fn call_sync(
@@ -117,6 +122,8 @@ impl TypedExport {
     ) -> wasmtime::Result<GuestReturn> {
         let mut results = empty_results(&self.signature);
         function.call_async(&mut *store, &values, &mut results).await?;
+        store.data_mut().copy_limit.allocations = None;
+        store.data_mut().memory.release_reserve();
         finish(store.data_mut(), results, &self.signature, self.result_overhead)
     }
 
@@ -164,7 +171,7 @@ fn finish(
     let Some((value, ty)) = results.pop().zip(signature.result.as_ref()) else { return Ok(null()) };
     host.memory.count_result(counted_size(&value) * overhead)?;
 
-    let attempt = &host.attempt;
+    let attempt = &mut host.attempt;
     Ok(match (value, ty) {
         (Val::Result(Ok(value)), Type::Result(cases)) => match value.zip(cases["ok"].as_ref()) {
             Some((value, ty)) => result(&value, ty, attempt),
@@ -187,9 +194,15 @@ fn retry(message: String) -> GuestReturn {
 }
 
 /// A result that is too large is fatal, because every retry would repeat the job's work and then fail in the same way.
-fn result(value: &Val, ty: &Type, attempt: &Attempt) -> GuestReturn {
-    match json(value, ty, attempt, "the result") {
-        Ok(json) => GuestReturn::Handler(Ok(json)),
+fn result(value: &Val, ty: &Type, attempt: &mut Attempt) -> GuestReturn {
+    match json(value, ty, &Secrets::default(), attempt, "the result") {
+        Ok(json) => {
+            let secrets = attempt.output.secrets();
+            if !secrets.is_empty() {
+                attempt.secret_in_bytes = secret_in_bytes(value, secrets).map(str::to_owned);
+            }
+            GuestReturn::Handler(Ok(json))
+        }
         Err(too_large) => GuestReturn::Refused(Refusal::Fatal(too_large)),
     }
 }
@@ -203,7 +216,7 @@ fn failure(mut error: Val, ty: &Type, attempt: &Attempt) -> GuestReturn {
     if let Val::String(message) = error {
         return retry(message);
     }
-    match json(&error, ty, attempt, "the function's error") {
+    match json(&error, ty, attempt.output.secrets(), attempt, "the function's error") {
         Ok(json) => retry(json),
         Err(too_large) => GuestReturn::Refused(Refusal::Failed(too_large)),
     }
@@ -227,9 +240,9 @@ fn take_job_error(error: &mut Val) -> Option<JobError> {
     }
 }
 
-/// Returns `value` as JSON, or an error which says that `what` is too large.
-fn json(value: &Val, ty: &Type, attempt: &Attempt, what: &str) -> Result<String, String> {
+/// Returns `value` as JSON without the `secrets` in its bytes, or an error which says that `what` is too large.
+fn json(value: &Val, ty: &Type, secrets: &Secrets, attempt: &Attempt, what: &str) -> Result<String, String> {
     let max_len = attempt.limits.max_result;
-    to_json(value, ty, attempt.output.secrets(), max_len)
+    to_json(value, ty, secrets, max_len)
         .ok_or_else(|| format!("as JSON, {what} is larger than `max_result` allows ({})", ByteSize::b(max_len as u64)))
 }

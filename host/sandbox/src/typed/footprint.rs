@@ -16,7 +16,7 @@ const ALLOCATION: usize = 32;
 
 /// The highest [`overhead`] of a type without a list of `flags`. Only a typed export's signature can contain such a
 /// list, because the loader refuses it in imports, streams and futures.
-pub(super) const MAX_OVERHEAD_WITHOUT_FLAGS: usize = 8;
+pub(crate) const MAX_OVERHEAD_WITHOUT_FLAGS: usize = 8;
 
 /// Returns the size of `value` and its own allocations in bytes, excluding the values inside it. Its vectors must have
 /// no spare capacity.

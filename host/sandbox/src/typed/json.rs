@@ -48,8 +48,26 @@ impl<'a> Typed<'a> {
     }
 
     fn base64(&self, items: &[Val]) -> String {
-        let byte = |item: &Val| if let Val::U8(byte) = item { Some(*byte) } else { None };
-        STANDARD.encode(self.secrets.redact_bytes(items.iter().filter_map(byte).collect()))
+        STANDARD.encode(self.secrets.redact_bytes(bytes_of(items)))
+    }
+}
+
+fn bytes_of(items: &[Val]) -> Vec<u8> {
+    items.iter().filter_map(|item| if let Val::U8(byte) = item { Some(*byte) } else { None }).collect()
+}
+
+/// Returns the name of a secret that a list of bytes in `value` contains as a whole.
+pub(super) fn secret_in_bytes<'s>(value: &Val, secrets: &'s Secrets) -> Option<&'s str> {
+    match value {
+        Val::List(items) if matches!(items.first(), Some(Val::U8(_))) => {
+            secrets.whole_in(&String::from_utf8_lossy(&bytes_of(items)))
+        }
+        Val::List(items) | Val::Tuple(items) => items.iter().find_map(|item| secret_in_bytes(item, secrets)),
+        Val::Record(fields) => fields.iter().find_map(|(_, field)| secret_in_bytes(field, secrets)),
+        Val::Variant(_, inner) | Val::Option(inner) | Val::Result(Ok(inner) | Err(inner)) => {
+            secret_in_bytes(inner.as_deref()?, secrets)
+        }
+        _ => None,
     }
 }
 

@@ -2,10 +2,11 @@
 //!
 //! docs/reference/wit-json.md defines the mapping.
 
+pub(crate) mod allocations;
 mod arguments;
 pub(crate) mod call;
 pub(crate) mod describe;
 pub(crate) mod exports;
-mod footprint;
+pub(crate) mod footprint;
 mod json;
 mod signature;

@@ -1,6 +1,6 @@
 //! A secret reaches its guest and never appears in its output.
 
-use jobq_sandbox::{AttemptHandle, GuestOutcome, Line, Secret};
+use jobq_sandbox::{AttemptHandle, GuestOutcome, Line, Secret, Secrets};
 use serde_json::{Value, json};
 
 use super::support::Run;
@@ -25,29 +25,32 @@ fn lines(handle: &AttemptHandle) -> Vec<Line> {
 }
 
 #[test]
-async fn a_secret_is_a_variable_of_the_guest_and_not_in_its_result() {
-    let report = keeping("env", json!({})).alone().await;
-    let GuestOutcome::Completed(result) = report.outcome else { panic!("{report:?}") };
-    let result: Value = serde_json::from_str(&result).expect("JSON still");
-    assert_eq!(result["env"], json!({"API_KEY": "[secret API_KEY]"}));
+async fn a_secret_is_a_variable_of_the_guest_and_a_result_that_has_it_is_withheld() {
+    for (guest, payload) in [("env", json!({})), ("program", json!({"env": true}))] {
+        let report = keeping(guest, payload).alone().await;
+        assert_eq!(report.outcome, GuestOutcome::with_secret_in_result("API_KEY"));
+    }
 }
 
 #[test]
-async fn a_secret_is_removed_from_the_stdout_of_a_program() {
-    let report = keeping("program", json!({"env": true})).alone().await;
-    let GuestOutcome::Completed(result) = report.outcome else { panic!("{report:?}") };
-    assert!(result.contains(r#""API_KEY":"[secret API_KEY]""#), "{result}");
-    assert_clean(&result);
+fn the_sandbox_redacts_as_the_workers_do() {
+    let cases = std::fs::read_to_string(jobq_harness::repository().join("tests/support/redaction.json")).unwrap();
+    for case in serde_json::from_str::<Vec<Value>>(&cases).unwrap() {
+        let values = case["secrets"].as_object().unwrap().iter();
+        let secrets: Secrets =
+            values.map(|(name, value)| (name.clone(), Secret::new(value.as_str().unwrap()))).collect();
+        let text = case["text"].as_str().unwrap();
+        assert_eq!(secrets.redact(text.to_owned()), case["redacted"], "{case}");
+        assert_eq!(secrets.whole_in(text), case["withheld"].as_str(), "{case}");
+    }
 }
 
 #[test]
-async fn no_return_value_contains_a_secret() {
-    for reply in ["ok", "retry", "retry-after", "fatal"] {
+async fn no_error_contains_a_secret() {
+    for reply in ["retry", "retry-after", "fatal"] {
         let report = keeping("answers", json!({"do": reply, "message": VALUE, "ms": 1})).alone().await;
         let text = match report.outcome {
-            GuestOutcome::Completed(text) | GuestOutcome::Failed { message: text, .. } | GuestOutcome::Fatal(text) => {
-                text
-            }
+            GuestOutcome::Failed { message: text, .. } | GuestOutcome::Fatal(text) => text,
             other => panic!("{other:?}"),
         };
         assert!(text.contains("[secret API_KEY]"), "{text}");

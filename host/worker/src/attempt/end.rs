@@ -17,6 +17,8 @@ const SHORTAGE_DELAY: Duration = Duration::from_secs(5);
 pub enum AttemptEnd {
     /// `Executor::complete` with this result.
     Complete(String),
+    /// `Executor::complete_without_result`, for this reason.
+    Withhold(String),
     /// `Executor::fail`.
     Fail(AttemptFailure),
     /// `Executor::snooze` for this long.
@@ -31,7 +33,7 @@ impl AttemptEnd {
     /// Returns the outcome to record in the attempts table.
     pub const fn outcome(&self) -> Outcome {
         match self {
-            Self::Complete(_) => Outcome::Completed,
+            Self::Complete(_) | Self::Withhold(_) => Outcome::Completed,
             Self::Fail(failure) => failure.outcome,
             Self::Snooze(_) => Outcome::Snoozed,
             Self::Continue(_) => Outcome::Continued,
@@ -44,9 +46,12 @@ impl AttemptEnd {
         if let Self::Complete(result) = self { Some(result) } else { None }
     }
 
-    /// Returns the error if the attempt failed.
+    /// Returns the error if the attempt failed, or why its result is withheld.
     pub fn error(&self) -> Option<&str> {
-        if let Self::Fail(failure) = self { Some(&failure.error) } else { None }
+        match self {
+            Self::Fail(AttemptFailure { error, .. }) | Self::Withhold(error) => Some(error),
+            _ => None,
+        }
     }
 }
 
@@ -60,6 +65,7 @@ pub fn decide(outcome: GuestOutcome, tries: Tries<'_>, type_options: &JobTypeOpt
     };
     match outcome {
         GuestOutcome::Completed(result) => AttemptEnd::Complete(result),
+        GuestOutcome::Withheld(reason) => AttemptEnd::Withhold(reason),
         GuestOutcome::Failed { message, after } => fail(Outcome::Failed, message, type_options.retry_after(after)),
         GuestOutcome::Fatal(error) => {
             AttemptEnd::Fail(AttemptFailure { outcome: Outcome::Failed, error, next: Next::Dead })

@@ -52,7 +52,7 @@ pub(crate) async fn conclude(
     }
 
     // Loading the earlier outcomes costs a query, so skip it unless the retry policy has rules for specific outcomes.
-    let has_failed = !matches!(outcome, GuestOutcome::Completed(_));
+    let has_failed = !outcome.is_completed();
     let needs_earlier = has_failed && receipt.attempt > 1 && !type_options.policy.by_outcome.is_empty();
     let earlier = if needs_earlier { earlier_outcomes(pool, id, forgiven).await } else { Vec::new() };
 
@@ -113,7 +113,7 @@ pub(crate) async fn try_record(
 ) -> Result<AttemptWrite, StoreError> {
     let refused;
     let (written, end) = match write(pool, context, receipt.clone(), end.clone(), follow_ups).await {
-        Err(StoreError::Refused(reason)) if matches!(end, AttemptEnd::Complete(_)) => {
+        Err(StoreError::Refused(reason)) if end.outcome() == Outcome::Completed => {
             let error = format!("the result cannot be stored: {reason}");
             refused = AttemptEnd::Fail(AttemptFailure { outcome: Outcome::Failed, error, next: Next::Dead });
             (write(pool, context, receipt.clone(), refused.clone(), &[]).await?, &refused)
@@ -142,6 +142,10 @@ async fn write(
     match end {
         AttemptEnd::Complete(result) => {
             with_follow_ups(pool, follow_ups, pool.store.complete(receipt, result, follow_ups.to_vec())).await
+        }
+        AttemptEnd::Withhold(reason) => {
+            let write = pool.store.complete_without_result(receipt, reason, follow_ups.to_vec());
+            with_follow_ups(pool, follow_ups, write).await
         }
         AttemptEnd::Fail(failure) => pool.store.fail(context, receipt, failure).await,
         AttemptEnd::Snooze(delay) => pool.store.snooze(context, receipt, delay).await,

@@ -84,7 +84,7 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, source: Source, hand
     if let GuestOutcome::HostShortage(reason) = &outcome {
         pause_after_shortage(job, reason, &handle).await;
     }
-    if matches!(outcome, GuestOutcome::Completed(_)) {
+    if outcome.is_completed() {
         room::wait(&pool, &job.id, &follow_ups).await;
     }
     drop(slot);
@@ -354,7 +354,7 @@ impl<'a> Invocation<'a> {
     /// adds a log line about follow-up jobs whose step never finished.
     async fn finish(&self, outcome: &GuestOutcome, receipt: &mut Receipt) -> Vec<NewJob> {
         let (follow_ups, dropped) = self.outbox.jobs().take();
-        if matches!(outcome, GuestOutcome::Completed(_)) {
+        if outcome.is_completed() {
             log::note_dropped_follow_ups(receipt, dropped.len());
             receipt.drops_steps = !self.type_options.keep_steps && self.steps.has_any().await;
         }

@@ -106,8 +106,8 @@ impl ExternalWorkers {
         tries: Option<u32>,
     ) -> Result<Option<StepFailure>, StepRequestError> {
         let job = self.held_job(lease).await?;
-        let failed =
-            self.try_fail(Request { context, lease, job: &job }, name, failure.within_limits(), retry, tries).await;
+        let failure = failure.redacted(&self.secrets_of(&job)).within_limits();
+        let failed = self.try_fail(Request { context, lease, job: &job }, name, failure, retry, tries).await;
         self.end_if_refused(context, lease, &job, failed, "step", name).await
     }
 

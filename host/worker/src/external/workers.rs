@@ -11,7 +11,7 @@ use jobq_queue::{
     AttemptWrite, ExternalWorker, HeldJob, JobType, Lease, LeaseState, LogLine, LogSource, NewJob, Outcome, Progress,
     StoreError, Timestamp, WriteContext,
 };
-use jobq_sandbox::GuestOutcome;
+use jobq_sandbox::{GuestOutcome, Secrets};
 use tokio::sync::watch;
 
 use super::attempts::{end, note_error};
@@ -22,6 +22,9 @@ use crate::deployments::external::DeployedAs;
 use crate::machine::steps::replay;
 use crate::state::PoolState;
 use crate::{JobTypeOptions, WorkerOptions};
+
+/// The most bytes of a secret's name that are stored.
+const MAX_SECRET_NAME: usize = 128;
 
 /// A handle through which external workers claim jobs and report on them.
 pub struct ExternalWorkers {
@@ -37,6 +40,8 @@ pub enum Report {
     Completed {
         /// The result, as JSON text.
         result: String,
+        /// The secret because of which the worker has withheld the result, if it has.
+        withheld_secret: Option<String>,
         /// The jobs to enqueue in the same transaction.
         follow_ups: Vec<NewJob>,
         /// The names of the steps and waits that the handler has reached.
@@ -171,6 +176,9 @@ impl ExternalWorkers {
             state => return Ok(Reported::LeaseEnded(LeaseEndReason::from(&state))),
         };
         let max_log = JobTypeOptions::of_attempt(&job).limits.max_log;
+        let secrets = self.secrets_of(&job);
+        let lines = lines.into_iter().map(|(level, message)| (level, secrets.redact(message))).collect();
+        let progress = progress.map(|(percent, message)| (percent, secrets.redact(message)));
         let lines = fit_into_log(lines, max_log, job.logged, self.pool.store.now());
         if !lines.is_empty() || progress.is_some() {
             self.pool.store.save_progress(context, vec![Progress { lease, lines, progress }]).await?;
@@ -215,18 +223,22 @@ impl ExternalWorkers {
             state => return Ok(reply_for(&report, &state)),
         };
         let limit = JobTypeOptions::of_attempt(&job).limits.max_result;
+        let secrets = self.secrets_of(&job);
         let mut follow_ups = Vec::new();
         let outcome = match report.clone() {
             Report::Completed { result, .. } if result.len() > limit => return Ok(Reported::TooLarge { limit }),
-            Report::Completed { result, follow_ups: jobs, reached } => {
+            Report::Completed { result, withheld_secret, follow_ups: jobs, reached } => {
                 if let Err(error) = replay(&self.step_records(&job).await?, lease, &reached).complete() {
                     return Ok(Reported::Refused(self.refuse(context, lease, &job, error.of_job()).await?));
                 }
                 follow_ups = in_trace_of(&job, jobs);
-                GuestOutcome::Completed(result)
+                match withheld_secret.as_deref().or_else(|| secrets.whole_in(&result)) {
+                    Some(name) => GuestOutcome::with_secret_in_result(&cut(name.to_owned(), MAX_SECRET_NAME)),
+                    None => GuestOutcome::Completed(result),
+                }
             }
-            Report::Failed(error, after) => GuestOutcome::Failed { message: cut(error, limit), after },
-            Report::Fatal(error) => GuestOutcome::Fatal(cut(error, limit)),
+            Report::Failed(error, after) => GuestOutcome::Failed { message: cut(secrets.redact(error), limit), after },
+            Report::Fatal(error) => GuestOutcome::Fatal(cut(secrets.redact(error), limit)),
             Report::Snoozed(delay) => GuestOutcome::Snoozed(delay),
         };
         let write = async {
@@ -261,6 +273,11 @@ impl ExternalWorkers {
             }
         }
         Ok(())
+    }
+
+    /// Returns those secrets of the job's type that this daemon has too. The SDKs' workers redact their own.
+    pub(super) fn secrets_of(&self, job: &HeldJob) -> Secrets {
+        self.options.borrow().job_types.resolve(job.job_type.as_str()).options.grants.secrets.clone()
     }
 
     /// Returns whether a lease is still held or, if not, how its attempt ended.
@@ -328,7 +345,12 @@ mod tests {
 
     #[test]
     fn a_repeated_report_gets_the_same_response_as_the_first() {
-        let done = Report::Completed { result: "1".into(), follow_ups: Vec::new(), reached: Vec::new() };
+        let done = Report::Completed {
+            result: "1".into(),
+            withheld_secret: None,
+            follow_ups: Vec::new(),
+            reached: Vec::new(),
+        };
         let failed = Report::Failed("no".into(), None);
         let ended = LeaseState::Ended;
         for (report, state, expected) in [

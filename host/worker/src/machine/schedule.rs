@@ -137,7 +137,15 @@ mod tests {
             jitter_ms: 0,
         };
         let next_at = next_at.map(at);
-        Schedule { spec, is_from_settings: false, next_at, last_at: None, paused_at: None, error: None }
+        Schedule {
+            spec,
+            is_from_settings: false,
+            deployed_with: None,
+            next_at,
+            last_at: None,
+            paused_at: None,
+            error: None,
+        }
     }
 
     fn tick(schedule: &Schedule, now: &str) -> DueOccurrences {

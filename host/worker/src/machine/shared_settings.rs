@@ -1,19 +1,22 @@
 //! Decides which of the settings that daemons share a daemon writes to the queue: schedules, limits and lifetimes.
 //!
-//! Of the running daemons that define a setting, the last to load wins. If none of them is running, the stored setting
-//! stays, because its daemon may be restarting. It is removed only when a reload drops it, or when a running daemon
-//! serves the same types from deployments.
+//! Of the running daemons that define a setting, the last to load wins, except that the longest retention does. If none
+//! of them is running, the stored setting stays, because its daemon may be restarting. It is removed only when a reload
+//! drops it, or when a running daemon serves the same types from deployments.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jobq_queue::{
-    Daemon, JobType, Lifetime, PluginReport, PluginSource, Remedy, Schedule, ScheduleSpec, SettingsProblem, TenantName,
-    TypeLimits, TypePattern, TypeStates,
+    Daemon, JobType, Lifetime, PluginReport, PluginSource, Remedy, Retention, Schedule, ScheduleSpec, SettingsProblem,
+    TenantName, TypeLimits, TypePattern, TypeStates,
 };
 use jobq_sandbox::table_of;
 
 use crate::{HandlerSource, PluginFiles, WorkerOptions};
+
+const LONGER_RETENTION: &str = "some finished jobs are kept for longer than this daemon's `[retention]` says, because \
+    another daemon has set a longer period. To shorten it, set the period explicitly on every daemon";
 
 /// What the queue holds.
 pub(crate) struct Stored {
@@ -50,6 +53,10 @@ pub(crate) struct Plan {
     pub(crate) limits: Vec<(JobType, TypeLimits)>,
     pub(crate) lifetimes: BTreeMap<TypePattern, Lifetime>,
     pub(crate) removed_lifetimes: Vec<TypePattern>,
+    /// The retention of the types that have no lifetime.
+    pub(crate) default_retention: Retention,
+    /// Whether the other daemons must learn of this one's retention, even if no lifetime changes.
+    pub(crate) is_retention_new: bool,
     /// Whether another daemon keeps one of this daemon's settings from being in effect.
     pub(crate) is_overruled: bool,
     /// Describes each stored setting that stays, although this daemon's settings differ.
@@ -146,19 +153,37 @@ impl Member<'_> {
     }
 
     fn plan_lifetimes(&self, stored: &Stored, plan: &mut Plan) {
+        let options = &self.own.options;
+        let previous = self.previous.map(|previous| previous.options.retention);
+        plan.is_retention_new = !self.others.is_empty() && previous != Some(options.retention);
+        plan.default_retention = options.longest_retention(self.others);
+        plan.is_overruled |= plan.default_retention != options.retention;
+
         for name in served_types(&self.own.report) {
             let Ok(types) = TypePattern::parse(name) else { continue };
-            let options = &self.own.options;
+            let old = stored.lifetimes.get(name).copied();
+            // A reload may return to the default from a period that this daemon had chosen.
+            let left_by_others = old.map(|old| old.retention).filter(|old| Some(*old) != previous);
+            let retention = options.retention_of(name, left_by_others, self.others);
+            if retention != options.retention {
+                plan.warnings.insert(LONGER_RETENTION.to_owned());
+            }
+
             let is_deployed = !self.own.report.overrides(name);
             let start_within = if is_deployed { None } else { options.job_types.resolve(name).options.start_within };
-            let lifetime = Lifetime { start_within, retention: options.retention, is_deployed };
-            if stored.lifetimes.get(name) == Some(&lifetime) || (is_deployed && self.keeps_override(stored, name)) {
-                continue;
+            let mut lifetime = Lifetime { start_within, retention, is_deployed };
+            if let Some(old) = old.filter(|old| Lifetime { retention, ..*old } != lifetime) {
+                // A file or a table overrides a deployment, whichever daemon has loaded its settings last.
+                let winner = self.winner(|daemon| serves(daemon, name) && (is_deployed || daemon.overrides(name)));
+                if is_deployed && self.keeps_override(stored, name) {
+                    lifetime = Lifetime { retention: retention.longest(old.retention), ..old };
+                } else if let Some(winner) = winner {
+                    plan.overrule(&format!("the `start_within` of `{name}`"), winner);
+                    lifetime = Lifetime { retention, ..old };
+                }
             }
-            // A file or a table overrides a deployment, whichever daemon has loaded its settings last.
-            match self.winner(|daemon| serves(daemon, name) && (is_deployed || daemon.overrides(name))) {
-                Some(winner) => plan.overrule(&format!("the retention and `start_within` of `{name}`"), winner),
-                None => _ = plan.lifetimes.insert(types, lifetime),
+            if old != Some(lifetime) {
+                plan.lifetimes.insert(types, lifetime);
             }
         }
     }
@@ -306,20 +331,14 @@ mod tests {
         has_file: bool,
     }
 
-    impl Setup {
-        /// Returns whether this daemon decides, although `later` has loaded its settings after it. A file beats a
-        /// deployment, and a narrower pattern beats a wider one.
-        fn beats(self, later: Self) -> bool {
-            let is_narrower = TypePattern::wildcards_of(self.types).any(|wider| wider == later.types);
-            !later.has_file && (self.has_file || (is_narrower && self.types != later.types))
-        }
-    }
-
-    /// Returns a daemon that has loaded its settings at `loaded_at`, and whose retention differs from all others'.
+    /// Returns a daemon that has loaded its settings at `loaded_at`. The later that is, the shorter is its retention.
     fn daemon(setup: Setup, loaded_at: u8) -> Announced {
         let mut options = WorkerOptions {
             types: ServedTypes::Only(TypeSet::from_iter([TypePattern::parse(setup.types).unwrap()])),
-            retention: Retention { completed: Some(Duration::from_secs(loaded_at.into())), ..Retention::default() },
+            retention: Retention {
+                completed: Some(Duration::from_secs(100 - u64::from(loaded_at))),
+                ..Retention::default()
+            },
             ..WorkerOptions::default()
         };
         options.job_types.set_pattern(TypePattern::parse("acme.*").unwrap(), Ceiling::default());
@@ -343,6 +362,7 @@ mod tests {
             settings: SettingsReport {
                 loaded_at_ms: loaded_at.into(),
                 served_patterns: options.served_patterns().into_iter().collect(),
+                retention: options.retention,
                 ..SettingsReport::default()
             },
         };
@@ -392,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn two_daemons_agree_on_a_lifetime_and_stop_rewriting_it() {
+    fn two_daemons_agree_on_the_longer_retention_and_stop_rewriting_it() {
         for stopped in SETUPS {
             for first in SETUPS {
                 for second in SETUPS {
@@ -403,9 +423,8 @@ mod tests {
                     let case = format!("{first:?} and {second:?}, after {stopped:?}");
                     assert!(settle(&running, &mut lifetimes), "{case}");
 
-                    let winner = if first.beats(second) { &running[0] } else { &running[1] };
                     let retention = RetentionByType::new(Retention::default(), &lifetimes);
-                    assert_eq!(retention.of(TYPE), winner.options.retention, "{case}");
+                    assert_eq!(retention.of(TYPE), running[0].options.retention, "{case}");
                 }
             }
         }

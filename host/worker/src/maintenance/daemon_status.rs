@@ -173,6 +173,7 @@ fn current_status(pool: &PoolState, load: &Load, started_at: Timestamp) -> Annou
     let limits = defined_limits(options, &plugins, &*pool.handlers);
     settings.limited_types = limits.keys().map(ToString::to_string).collect();
     settings.served_patterns = options.served_patterns().into_iter().collect();
+    settings.retention = options.retention;
 
     let running = u32::try_from(pool.leases().running().count()).unwrap_or(u32::MAX);
     let report = Daemon {

@@ -10,5 +10,6 @@ pub(crate) mod repeated_error;
 pub(crate) mod requests;
 pub(crate) mod scheduler;
 pub(crate) mod shared_settings;
+mod unserved;
 pub(crate) mod versions;
 pub(crate) mod writes;

@@ -8,6 +8,7 @@ use jobq_queue::{Activities, StoreError};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
+use super::unserved::UnservedTypes;
 use super::writes::Writes;
 use crate::state::PoolState;
 
@@ -23,6 +24,7 @@ pub(crate) async fn sample(pool: Arc<PoolState>, due_ages: watch::Sender<DueAges
     let mut pause = Activities::PERIOD;
     let mut may_be_waiting = true;
     let mut writes = Writes::of(&pool);
+    let mut unserved = UnservedTypes::default();
     loop {
         // While jobs are waiting, sample on a timer, because they become due without any write. Otherwise, nothing can
         // change until the queue is written to.
@@ -32,7 +34,7 @@ pub(crate) async fn sample(pool: Arc<PoolState>, due_ages: watch::Sender<DueAges
             writes.next(Instant::now() + pause).await
         }
         let began = Instant::now();
-        may_be_waiting = match take_sample(&pool, &due_ages).await {
+        may_be_waiting = match take_sample(&pool, &due_ages, &mut unserved).await {
             Ok(is_waiting) => is_waiting,
             Err(error) => {
                 tracing::debug!("cannot record how long jobs have been due: {error}");
@@ -49,8 +51,13 @@ pub(crate) async fn sample(pool: Arc<PoolState>, due_ages: watch::Sender<DueAges
 ///
 /// The sample is written to the database only if a job is due, because the write would wake every daemon of an idle
 /// queue.
-async fn take_sample(pool: &PoolState, due_ages: &watch::Sender<DueAges>) -> Result<bool, StoreError> {
+async fn take_sample(
+    pool: &PoolState,
+    due_ages: &watch::Sender<DueAges>,
+    unserved: &mut UnservedTypes,
+) -> Result<bool, StoreError> {
     let backlog = pool.store.backlog().await?;
+    unserved.report(pool, &backlog).await?;
     let now = pool.store.now();
     let mut ages = Vec::new();
     for overview in &backlog {

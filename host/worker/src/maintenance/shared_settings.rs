@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::{
-    JobType, Lifetime, RetentionByType, ScheduleChanges, SettingsProblem, StoreError, TypePattern, WriteContext,
+    JobType, Lifetime, Retention, RetentionByType, ScheduleChanges, SettingsProblem, StoreError, TypePattern,
+    WriteContext,
 };
 
 use super::repeated_error::RepeatedError;
@@ -41,7 +42,12 @@ pub(crate) async fn run(pool: Arc<PoolState>) {
             logged = plan.warnings;
             is_overruled = plan.is_overruled;
             previous = Some(announced.clone());
-            pool.shared.written.send_replace(Some(written(announced, plan.problems, &lifetimes)));
+            pool.shared.written.send_replace(Some(written(
+                announced,
+                plan.problems,
+                plan.default_retention,
+                &lifetimes,
+            )));
             pool.wakeups.wake_heartbeat();
         }
 
@@ -119,7 +125,7 @@ async fn write(pool: &PoolState, plan: &Plan) -> Result<(), StoreError> {
     for (job_type, limits) in &plan.limits {
         tracing::info!("`{job_type}` has new limits on this queue: {limits}");
     }
-    if !plan.lifetimes.is_empty() {
+    if !plan.lifetimes.is_empty() || plan.is_retention_new {
         pool.store.set_lifetimes(plan.lifetimes.clone()).await?;
     }
     for types in &plan.removed_lifetimes {
@@ -131,10 +137,11 @@ async fn write(pool: &PoolState, plan: &Plan) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Applies the stored `lifetimes` to their types, and this daemon's to the types that no daemon has ever served.
+/// Applies the stored `lifetimes` to their types, and `default` to the types that no daemon has ever served.
 fn written(
     announced: Announced,
     problems: Vec<SettingsProblem>,
+    default: Retention,
     lifetimes: &BTreeMap<TypePattern, Lifetime>,
 ) -> Written {
     let Announced { options, limits, report } = announced;
@@ -160,7 +167,7 @@ fn written(
         };
     }
     Written {
-        retention: RetentionByType::new(options.retention, lifetimes),
+        retention: RetentionByType::new(default, lifetimes),
         start_within,
         overridden: overridden_types(lifetimes).collect(),
         options,

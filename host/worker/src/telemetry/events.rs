@@ -153,6 +153,12 @@ impl JobEvents {
             AttemptEnd::Complete(_) => {
                 tracing::trace!(job = %id(), "type" = %job_type, attempt, trace_id, "job completed")
             }
+            AttemptEnd::Withhold(reason) => {
+                if is_logged(Kind::Dead) {
+                    let error = one_line(reason);
+                    tracing::warn!(job = %id(), "type" = %job_type, attempt, trace_id, error, "job completed without a result");
+                }
+            }
             AttemptEnd::Fail(AttemptFailure { outcome, error, next: Next::Dead }) => {
                 if is_logged(Kind::Dead) {
                     let outcome = outcome.as_str();

@@ -3,6 +3,22 @@
 //! In WebAssembly, `std::net` works only for the target wasm32-wasip2. This plugin is built for wasm32-wasip1 too, so it calls
 //! `wasi:sockets` itself.
 
+use std::io::{Read, Write};
+
+/// A connection that can be upgraded to TLS.
+pub(crate) trait Transport: Read + Write {
+    /// Performs the handshake, and verifies that the server is `host`. After an error, the connection is closed.
+    fn start_tls(&mut self, host: &str) -> Result<(), String>;
+}
+
+/// Only the sandbox has TLS.
+#[cfg(not(target_arch = "wasm32"))]
+impl Transport for std::net::TcpStream {
+    fn start_tls(&mut self, _: &str) -> Result<(), String> {
+        Err("this build has no TLS".to_owned())
+    }
+}
+
 #[cfg(not(target_arch = "wasm32"))]
 pub(crate) fn connect(host: &str, port: u16) -> std::io::Result<std::net::TcpStream> {
     std::net::TcpStream::connect((host, port))
@@ -14,7 +30,9 @@ pub(crate) use wasi::connect;
 #[cfg(target_arch = "wasm32")]
 mod wasi {
     use std::io::{self, ErrorKind, Read, Write};
+    use std::net::{IpAddr, SocketAddr};
 
+    use jobq_guest::__private::bindings::jobq::handler::tls::{self, TlsError};
     use wasip2::io::streams::{InputStream, OutputStream, StreamError};
     use wasip2::sockets::instance_network::instance_network;
     use wasip2::sockets::ip_name_lookup::resolve_addresses;
@@ -31,7 +49,7 @@ mod wasi {
     pub(crate) struct Connection {
         input: InputStream,
         output: OutputStream,
-        _socket: TcpSocket,
+        socket: TcpSocket,
     }
 
     /// Tries the addresses of `host` one after the other.
@@ -73,7 +91,7 @@ mod wasi {
         socket.start_connect(&instance_network(), address)?;
         loop {
             match socket.finish_connect() {
-                Ok((input, output)) => return Ok(Connection { input, output, _socket: socket }),
+                Ok((input, output)) => return Ok(Connection { input, output, socket }),
                 Err(ErrorCode::WouldBlock) => socket.subscribe().block(),
                 Err(error) => return Err(error),
             }
@@ -96,6 +114,30 @@ mod wasi {
         match error {
             StreamError::Closed => ErrorKind::ConnectionReset.into(),
             StreamError::LastOperationFailed(error) => io::Error::other(error.to_debug_string()),
+        }
+    }
+
+    fn to_std(address: IpSocketAddress) -> SocketAddr {
+        match address {
+            IpSocketAddress::Ipv4(it) => SocketAddr::new(IpAddr::from(<[u8; 4]>::from(it.address)), it.port),
+            IpSocketAddress::Ipv6(it) => SocketAddr::new(IpAddr::from(<[u16; 8]>::from(it.address)), it.port),
+        }
+    }
+
+    impl super::Transport for Connection {
+        fn start_tls(&mut self, host: &str) -> Result<(), String> {
+            let end = |address: Result<_, _>| address.map(to_std).map_err(|error| socket_error(error).to_string());
+            let local = end(self.socket.local_address())?;
+            let remote = end(self.socket.remote_address())?;
+            let ends = tls::Connection {
+                local_port: local.port(),
+                remote_address: remote.ip().to_string(),
+                remote_port: remote.port(),
+            };
+            let options = tls::Options { server_name: Some(host.to_owned()), trusted_roots: None };
+            tls::start(&ends, &options).map_err(|error| match error {
+                TlsError::Invalid(reason) | TlsError::Certificate(reason) | TlsError::Handshake(reason) => reason,
+            })
         }
     }
 

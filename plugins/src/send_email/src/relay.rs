@@ -6,13 +6,18 @@ use jobq_guest::{Context, Result, retry};
 
 use crate::connection::connect;
 use crate::delivery::{Delivered, deliver};
-use crate::smtp::{Login, Mail, Session};
+use crate::smtp::{Login, Mail, Server, Session};
+
+/// The port on which SMTP starts with TLS (RFC 8314).
+const IMPLICIT_TLS_PORT: u16 = 465;
 
 /// The address of the mail server, and the credentials for it.
 pub(crate) struct Relay {
     host: String,
     port: u16,
     login: Option<Login>,
+    /// Whether MAIL_TLS is `off`.
+    is_plaintext: bool,
 }
 
 impl Relay {
@@ -32,7 +37,12 @@ impl Relay {
                 ));
             }
         };
-        Ok(Self { host: host.into(), port, login })
+        let is_plaintext = match variable("MAIL_TLS").as_deref() {
+            None | Some("on") => false,
+            Some("off") => true,
+            Some(_) => return Err(retry("the variable MAIL_TLS is neither `on` nor `off`; correct it in jobq.toml")),
+        };
+        Ok(Self { host: host.into(), port, login, is_plaintext })
     }
 
     fn name(&self) -> String {
@@ -44,18 +54,20 @@ impl Relay {
     }
 
     fn open(&self, from: &str, ctx: &Context) -> Result<Session<impl Read + Write + use<>>> {
-        let connection = connect(self.host.trim_matches(['[', ']']), self.port).map_err(|error| {
+        let host = self.host.trim_matches(['[', ']']);
+        let connection = connect(host, self.port).map_err(|error| {
             let hint = match error.kind() {
                 ErrorKind::PermissionDenied => format!(
-                    "; grant it with tcp = [\"{}/tls\"] under [jobs.{}] in jobq.toml (omit /tls for plain SMTP)",
+                    "; grant it with tcp = [\"{}{}\"] under [jobs.{}] in jobq.toml",
                     self.name(),
+                    if self.port == IMPLICIT_TLS_PORT { "/tls" } else { "" },
                     ctx.job_type()
                 ),
                 _ => String::new(),
             };
             retry(format!("cannot connect to the mail server {}: {error}{hint}", self.name()))
         })?;
-        Session::open(connection, self.login.as_ref(), from)
+        Session::open(connection, &Server { host, login: self.login.as_ref(), is_plaintext: self.is_plaintext }, from)
     }
 }
 

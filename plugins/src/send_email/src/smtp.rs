@@ -9,7 +9,10 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use jobq_guest::{Result, fatal, log, retry};
 
+use crate::connection::Transport;
 use crate::reply::{Reply, broken};
+
+const NO_TLS: &str = "to send without TLS, set MAIL_TLS = \"off\" in the type's `env`";
 
 /// A message with its envelope.
 pub(crate) struct Mail<'a> {
@@ -24,6 +27,15 @@ pub(crate) struct Mail<'a> {
 pub(crate) struct Login {
     pub(crate) user: String,
     pub(crate) password: String,
+}
+
+/// What a session needs to know about its server.
+pub(crate) struct Server<'a> {
+    /// The name that its certificate must have.
+    pub(crate) host: &'a str,
+    pub(crate) login: Option<&'a Login>,
+    /// Whether the settings ask for a session without TLS.
+    pub(crate) is_plaintext: bool,
 }
 
 /// The outcome of a transaction. A recipient that is in neither list needs another one.
@@ -41,19 +53,42 @@ pub(crate) struct Session<C: Read + Write> {
     connection: BufReader<C>,
 }
 
-impl<C: Read + Write> Session<C> {
-    /// Greets the server with the domain of the sender `from`, and logs in.
-    pub(crate) fn open(connection: C, login: Option<&Login>, from: &str) -> Result<Self> {
+impl<C: Transport> Session<C> {
+    /// Greets the server with the domain of the sender `from`, and logs in. A login requires TLS.
+    pub(crate) fn open(connection: C, server: &Server<'_>, from: &str) -> Result<Self> {
         let mut session = Self { connection: BufReader::new(connection) };
         Reply::read(&mut session.connection)?.or_retry("a new connection")?;
-        let own_domain = from.rsplit_once('@').map_or("localhost", |(_, domain)| domain);
-        let extensions = session.command(&format!("EHLO {own_domain}"))?.or_retry("EHLO")?;
-        if let Some(login) = login {
+        let greeting = format!("EHLO {}", from.rsplit_once('@').map_or("localhost", |(_, domain)| domain));
+        let mut extensions = session.command(&greeting)?.or_retry("EHLO")?;
+
+        let offers_tls = extensions.text.lines().any(|line| line.trim().eq_ignore_ascii_case("STARTTLS"));
+        if !server.is_plaintext && offers_tls {
+            session.command("STARTTLS")?.or_retry("STARTTLS")?;
+            session.start_tls(server.host).map_err(|reason| retry(format!("STARTTLS failed: {reason}; {NO_TLS}")))?;
+            // What the server has said before TLS may be forged.
+            extensions = session.command(&greeting)?.or_retry("EHLO")?;
+        } else if !server.is_plaintext && server.login.is_some() {
+            // This does nothing if a `/tls` grant has encrypted the connection, and otherwise fails.
+            session.start_tls(server.host).map_err(|_| {
+                retry(format!("the mail server offers no STARTTLS, so it didn't get the password; {NO_TLS}"))
+            })?;
+        }
+        if let Some(login) = server.login {
             session.log_in(login, &extensions)?;
         }
         Ok(session)
     }
 
+    fn start_tls(&mut self, host: &str) -> Result<(), String> {
+        // These bytes would pass for the server's first encrypted ones, although anyone could have sent them.
+        if !self.connection.buffer().is_empty() {
+            return Err("the server sent more than its reply".to_owned());
+        }
+        self.connection.get_mut().start_tls(host)
+    }
+}
+
+impl<C: Read + Write> Session<C> {
     /// Sends `mail` to the recipients that the server accepts. Fails unless it accepts or refuses at least one.
     pub(crate) fn send<'a>(mut self, mail: &Mail<'a>) -> Result<Sent<'a>> {
         self.command(&format!("MAIL FROM:<{}>", mail.from))?.or_retry("the sender")?;
@@ -73,10 +108,7 @@ impl<C: Read + Write> Session<C> {
                 && words.any(|word| word.eq_ignore_ascii_case("PLAIN"))
         };
         if !extensions.text.lines().any(offers_plain) {
-            return Err(retry(
-                "the mail server offers no AUTH PLAIN; many offer it only through TLS: \
-                 the entry of `tcp` in jobq.toml ends with /tls then",
-            ));
+            return Err(retry("the mail server offers no AUTH PLAIN"));
         }
         let token = BASE64_STANDARD.encode(format!("\0{}\0{}", login.user, login.password));
         self.command(&format!("AUTH PLAIN {token}"))?.or_retry("MAIL_USER and MAIL_PASSWORD").map(drop)
@@ -206,8 +238,8 @@ mod tests {
         }
     }
 
-    fn send<'a>(connection: impl Read + Write, login: Option<&Login>, mail: &Mail<'a>) -> Result<Sent<'a>> {
-        Session::open(connection, login, mail.from)?.send(mail)
+    fn send<'a>(connection: impl Transport, login: Option<&Login>, mail: &Mail<'a>) -> Result<Sent<'a>> {
+        Session::open(connection, &Server { host: "mx.example", login, is_plaintext: true }, mail.from)?.send(mail)
     }
 
     fn outcome<'a>(script: &'static [(&str, &str)], recipients: &[&'a str]) -> Result<Sent<'a>> {
@@ -350,6 +382,12 @@ mod tests {
             }
         }
 
+        impl Transport for Endless {
+            fn start_tls(&mut self, _: &str) -> Result<(), String> {
+                Err("no TLS".to_owned())
+            }
+        }
+
         let reply = send(Endless, None, &mail(&["a@example.org"]));
         assert_eq!(reply, Err(Error::Retry("the mail server's reply is too long".into())));
     }
@@ -361,7 +399,27 @@ mod tests {
         let Err(Error::Retry(message)) = send(connection, Some(&login), &mail(&["a@example.org"])) else {
             panic!("sent")
         };
-        assert!(message.starts_with("the mail server offers no AUTH PLAIN") && message.contains("/tls"), "{message}");
+        assert_eq!(message, "the mail server offers no AUTH PLAIN");
         assert_eq!(serving.join().unwrap(), "EHLO example.com\r\n");
+    }
+
+    #[test]
+    fn a_password_is_not_sent_without_tls() {
+        let offer = "250-mx.example\r\n250-STARTTLS\r\n250 AUTH PLAIN\r\n";
+        for (script, reason, sent) in [
+            (vec![], "offers no STARTTLS", ""),
+            (vec![("EHLO", offer), ("STARTTLS", "454 not now\r\n")], "454 not now", "STARTTLS\r\n"),
+            (vec![("EHLO", offer), ("STARTTLS", "220 go on\r\n")], "STARTTLS failed", "STARTTLS\r\n"),
+            (vec![("EHLO", offer), ("STARTTLS", "220 go on\r\n250 forged\r\n")], "more than its reply", "STARTTLS\r\n"),
+        ] {
+            let (connection, serving) = server(script.leak());
+            let login = Login { user: "shop".into(), password: "hunter2".into() };
+            let server = Server { host: "mx.example", login: Some(&login), is_plaintext: false };
+            let Err(Error::Retry(message)) = Session::open(connection, &server, "shop@example.com") else {
+                panic!("logged in")
+            };
+            assert!(message.contains(reason), "{message}");
+            assert_eq!(serving.join().unwrap(), format!("EHLO example.com\r\n{sent}"));
+        }
     }
 }

@@ -39,3 +39,34 @@ fn a_session_that_the_server_closes_for_being_idle_is_replaced_in_silence() {
     assert!(!daemon.log().contains("PostgreSQL"), "{}", daemon.log());
     daemon.stop();
 }
+
+#[test]
+fn a_password_is_sent_in_cleartext_only_with_sslmode_disable() {
+    use std::io::{Read, Write};
+
+    // This server declines TLS, asks for the password in cleartext, and passes on what it then receives.
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    let (sender, received) = std::sync::mpsc::channel();
+    std::thread::spawn(move || {
+        for mut socket in listener.incoming().map(Result::unwrap) {
+            let mut message = [0; 1000];
+            if socket.read(&mut message).unwrap() == 8 {
+                socket.write_all(b"N").unwrap();
+                _ = socket.read(&mut message).unwrap();
+            }
+            socket.write_all(b"R\0\0\0\x08\0\0\0\x03").unwrap();
+            let len = socket.read(&mut message).unwrap();
+            _ = sender.send(String::from_utf8_lossy(&message[..len]).into_owned());
+        }
+    });
+    let project = TestProject::at(None, "");
+    for (option, connections, is_sent) in [("", 1, false), ("?sslmode=allow", 2, false), ("?sslmode=disable", 1, true)]
+    {
+        let mut command = project.command(&["migrate"]);
+        command.env("JOBQ_QUEUE__DATABASE", format!("postgres://shop:hunter2@{address}/shop{option}"));
+        let output = CommandOutput::from(command.output().unwrap());
+        assert_eq!(received.iter().take(connections).any(|answer| answer.contains("hunter2")), is_sent, "{option}");
+        assert_eq!(output.stderr.contains("sslmode=disable` to the URL"), !is_sent, "{output:?}");
+    }
+}

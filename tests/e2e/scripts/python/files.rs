@@ -1,6 +1,7 @@
 //! Files behave as on Linux, or fail with an error.
 
 use std::fs;
+use std::os::unix::fs::MetadataExt;
 
 use serde_json::json;
 
@@ -37,15 +38,38 @@ fn a_mode_that_cannot_be_set_is_an_error() {
     let executable =
         "info = tarfile.TarInfo('run'); info.mode = 0o755; t = tarfile.open('/tmp/t', 'w'); t.addfile(info); t.close()";
     for statement in [
-        "os.chmod('/data/old', 0o600)",
-        "os.open('/data/key', os.O_CREAT | os.O_WRONLY, 0o640)",
-        "os.mkdir('/data/private', 0o700)",
+        "os.chmod('/data/old', 0o666)",
+        "os.open('/data/key', os.O_CREAT | os.O_WRONLY, 0o400)",
+        "os.mkdir('/data/private', 0o500)",
         &format!("{executable}; tarfile.open('/tmp/t').extractall('/data')"),
     ] {
         let error = project.python(&handler(&format!(" import os, tarfile; {statement}"))).error("failed");
         assert!(error.contains("can't give a file in a granted directory the mode"), "{error}");
     }
     assert!(!project.path("data/key").exists() && !project.path("data/private").exists());
+}
+
+#[test]
+fn a_file_that_is_created_as_private_is_private() {
+    let statements = r#"
+        import os, shutil, tempfile
+        os.rename(tempfile.mkstemp(dir="/data")[1], "/data/temporary")
+        os.rename(tempfile.mkdtemp(dir="/data"), "/data/directory")
+        shutil.move(tempfile.mkstemp()[1], "/data/moved")
+        os.close(os.open("/data/key", os.O_CREAT | os.O_WRONLY, 0o600))
+        for name in ("plain", "closed"):
+            open(f"/data/{name}", "x").close()
+        os.chmod("/data/closed", 0o600)
+        with tempfile.NamedTemporaryFile(dir="/data", delete=False) as file:
+            os.chmod(file.name, 0o644)
+        os.replace(file.name, "/data/published")
+    "#;
+    let project = project(DATA);
+    assert_eq!(project.python(&handler(statements)).report()["outcome"], "completed");
+    let mode = |name: &str| fs::metadata(project.path(&format!("data/{name}"))).unwrap().mode() & 0o777;
+    assert_eq!(["temporary", "moved", "key", "closed", "directory"].map(mode), [0o600, 0o600, 0o600, 0o600, 0o700]);
+    fs::write(project.path("data/of-the-host"), "").unwrap();
+    assert_eq!(["plain", "published"].map(mode), [mode("of-the-host"), mode("of-the-host") & 0o644]);
 }
 
 #[test]

@@ -26,6 +26,7 @@ func main() {
 	jobq.HandleType("leave", leave)
 	jobq.HandleType("socket", useSocket)
 	jobq.HandleType("measure", measure)
+	jobq.HandleType("files", createFiles)
 	if os.Getenv("REGISTER_TWICE") != "" {
 		jobq.HandleType("count", count)
 	}
@@ -129,4 +130,25 @@ func measure(ctx *jobq.Context, address string) ([]int, error) {
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
 	return []int{int(memory.HeapObjects), runtime.NumGoroutine()}, nil
+}
+
+// createFiles creates private and ordinary files in dir, in each of the usual ways.
+func createFiles(_ *jobq.Context, dir string) (any, error) {
+	temporary, err := os.CreateTemp(dir, "")
+	if err != nil {
+		return nil, err
+	}
+	narrowed, err := os.Create(dir + "/narrowed")
+	if err != nil {
+		return nil, err
+	}
+	return nil, errors.Join(
+		temporary.Close(),
+		os.Rename(temporary.Name(), dir+"/temporary"),
+		narrowed.Chmod(0o600),
+		narrowed.Close(),
+		os.WriteFile(dir+"/private", []byte("text"), 0o600),
+		os.WriteFile(dir+"/public", []byte("text"), 0o644),
+		os.MkdirAll(dir+"/directory", 0o700),
+	)
 }

@@ -87,8 +87,15 @@ impl Table {
         for new in schedules {
             _ = self.put_schedule(NewSchedule { types: None, quota: None, ..new }, &[]);
         }
-        for change in contents.schedules.iter().filter(|change| change.after.is_none()) {
-            self.schedules.remove(&change.name);
+        for change in &contents.schedules {
+            if change.after.is_none() {
+                self.schedules.remove(&change.name);
+            } else if let Some(schedule) = self.schedules.get_mut(&change.name) {
+                schedule.deployed_with = change.deployed_with_after.clone();
+                if change.is_paused {
+                    schedule.paused_at.get_or_insert(now);
+                }
+            }
         }
 
         let history = self.releases.entry(owner).or_default();

@@ -59,6 +59,24 @@ impl Table {
         Ok(AttemptWrite::Done)
     }
 
+    pub(crate) fn complete_without_result(
+        &mut self,
+        receipt: Receipt,
+        reason: String,
+        follow_ups: Vec<NewJob>,
+        now: Timestamp,
+    ) -> Result<AttemptWrite, StoreError> {
+        let job = receipt.lease.job;
+        let written = self.complete(receipt, String::new(), follow_ups, now)?;
+        if written == AttemptWrite::Done {
+            self.change(job, |row| {
+                row.job.result = None;
+                row.job.error = Some(reason);
+            });
+        }
+        Ok(written)
+    }
+
     /// Records a failed attempt. The job becomes failed if it will be retried, and dead otherwise.
     pub fn fail(&mut self, receipt: Receipt, failure: AttemptFailure, now: Timestamp) -> AttemptWrite {
         self.add_late_receipt(&receipt, now);

@@ -49,8 +49,14 @@ impl Table {
         jobs: Vec<NewJob>,
         now: Timestamp,
     ) -> Result<Vec<Enqueued>, StoreError> {
-        let id = self.rows.get(&job).map(|row| row.job.id.clone());
-        self.enqueue(jobs.into_iter().map(|new| NewJob { enqueued_by: id.clone(), ..new }).collect(), now)
+        let mut jobs = jobs;
+        if let Some(creator) = self.rows.get(&job) {
+            for new in &mut jobs {
+                new.enqueued_by = Some(creator.job.id.clone());
+                new.tags.inherit(&creator.job.tags);
+            }
+        }
+        self.enqueue(jobs, now)
     }
 
     /// Adds jobs and then their dependencies, as an application does with `INSERT … ON CONFLICT DO NOTHING`.

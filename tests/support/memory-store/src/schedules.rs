@@ -44,7 +44,8 @@ impl Table {
                 return Err(ScheduleRefusal::OverQuota);
             }
         }
-        let schedule = Schedule { is_from_settings: false, ..from_settings(new.spec, old) };
+        let deployed_with = old.and_then(|old| old.deployed_with.clone());
+        let schedule = Schedule { is_from_settings: false, deployed_with, ..from_settings(new.spec, old) };
         Ok(self.schedules.insert(schedule.spec.name.clone(), schedule).is_none())
     }
 
@@ -111,8 +112,15 @@ impl Table {
 /// Creates a schedule from the settings. If it replaces `old`, it keeps the old state, but a changed timing takes effect
 /// from now on.
 fn from_settings(spec: ScheduleSpec, old: Option<&Schedule>) -> Schedule {
-    let mut schedule =
-        Schedule { spec, is_from_settings: true, next_at: None, last_at: None, paused_at: None, error: None };
+    let mut schedule = Schedule {
+        spec,
+        is_from_settings: true,
+        deployed_with: None,
+        next_at: None,
+        last_at: None,
+        paused_at: None,
+        error: None,
+    };
     if let Some(old) = old {
         schedule.last_at = old.last_at;
         schedule.paused_at = old.paused_at;

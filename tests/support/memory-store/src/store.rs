@@ -306,6 +306,15 @@ impl Executor for MemoryStore {
         self.write(|state, now| state.table.complete(receipt, result, follow_ups, now))?
     }
 
+    async fn complete_without_result(
+        &self,
+        receipt: Receipt,
+        reason: String,
+        follow_ups: Vec<NewJob>,
+    ) -> Result<AttemptWrite, StoreError> {
+        self.write(|state, now| state.table.complete_without_result(receipt, reason, follow_ups, now))?
+    }
+
     async fn fail(
         &self,
         context: &WriteContext,

@@ -112,6 +112,11 @@ impl Table {
                 status: job.status,
                 completed_at: job.completed_at,
                 size: [&job.result, &job.error].into_iter().flatten().map(String::len).sum(),
+                withheld: if job.status == Status::Completed && job.result.is_none() {
+                    job.error.clone()
+                } else {
+                    None
+                },
                 relation,
                 is_dependent: job.reference == waiter || self.ancestors(job.reference).contains(&waiter),
             })

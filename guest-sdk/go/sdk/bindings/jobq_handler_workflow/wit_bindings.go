@@ -4,6 +4,7 @@
 //
 // This code was generated from the following packages:
 //     jobq:handler@0.1.1
+//     jobq:files
 //     wasi:cli@0.2.12
 //     wasi:io@0.2.12
 //     wasi:clocks@0.2.12

@@ -20,6 +20,7 @@ export const FLAWS = {
   continued: 'continues on the next line; put its value in single or double quotes',
   inside: 'is inside the quotes of an earlier line',
   notText: 'is not UTF-8; save the file as UTF-8',
+  encrypted: 'is encrypted; decrypt the file, for example into a pipe for `--env-file`',
 }
 
 /**

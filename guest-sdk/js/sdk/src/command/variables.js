@@ -9,6 +9,9 @@ import { UsageError } from './usage-error.js'
 
 const REFERENCE = /\$\$\{|\$\{(?:([A-Za-z_]\w*)(?::-((?:(?!\$\{)[^}])*))?\})?/g
 
+/** What dotenvx or SOPS leaves in a file that it has encrypted. */
+const CIPHERTEXT = /^(?:encrypted:[A-Za-z0-9+/=]{80,}|ENC\[AES256_GCM,.*\])$/s
+
 const MAX_FILE_MEBIBYTES = 1
 
 /** The most characters that references may insert into one value, and into all the values of one file. */
@@ -175,6 +178,7 @@ export class Variables {
     for (const statement of statements) {
       if (!replacesValue(statement) && this.#ofFile.has(statement.name)) continue
       if (hasInvalidBytes && statement.value.includes('\uFFFD')) statement.flaw ??= FLAWS.notText
+      if (CIPHERTEXT.test(statement.value)) statement.flaw ??= FLAWS.encrypted
       this.#ofFile.set(statement.name, this.#valueOf(statement, file))
     }
     this.#inserted = 0

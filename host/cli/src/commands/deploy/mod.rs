@@ -2,6 +2,8 @@
 
 mod build;
 mod project;
+mod settings_file;
+mod unsent;
 
 use crate::client::Call;
 use crate::client::Refusal;
@@ -18,7 +20,8 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::value::to_raw_value;
 
 use self::build::Build;
-use self::project::{Project, Secrets};
+use self::project::Project;
+use self::settings_file::{Secrets, SettingsFile};
 use crate::client::Client;
 use crate::context::Context;
 use crate::exit::Code;
@@ -32,14 +35,18 @@ needs the role `deploy`. The daemon checks everything, and then stores it as one
 release, which `jobq rollback` undoes. The command prints what has changed.
 
 Without FILE, deploys the whole project: every handler in the plugin directory,
-after building those in jobs/, every external type, and every schedule. Types
-and schedules that the project no longer has are left alone.
+after building those in jobs/, every external type, and every schedule. It
+removes the schedules that the project has deployed and no longer has. Types that
+it no longer has stay deployed.
 
 A type's settings come from `[defaults]` and `[jobs.NAME]` in jobq.toml. It gets
 only the grants that it has there, and each of its `dirs` is the ceiling's with
 the same guest path. Its secrets are read on this machine. A type without a
 `secrets` key keeps the secrets that it has. Without a jobq.toml, a type that is
 deployed already keeps its settings too.
+
+The values in .env are deployed only if that file's JOBQ_URL is the daemon's. A
+variable is refused if the environment and the env file disagree about it.
 
 Examples:
   jobq deploy --dry-run
@@ -69,10 +76,10 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    if context.url()?.is_none() {
+    let Some(url) = context.url()? else {
         let hint = "set JOBQ_URL or `--url` to the daemon's URL, such as http://127.0.0.1:7440";
         return Err(Failure::usage("`jobq deploy` needs the URL of a daemon").hint(hint).into());
-    }
+    };
     // An empty release finds out whether the token may deploy, before a build that may take minutes.
     let deployed = context.call(Access::Read, async |client| {
         send(client, &ReleaseFields::default(), true).await?;
@@ -82,9 +89,10 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 
     let secrets = if args.keep_secrets { Secrets::Keep } else { Secrets::Read };
     let build = if args.no_build { Build::No } else { Build::Yes };
+    let source = SettingsFile::read(&url.text, secrets, context)?;
     let mut project = match &args.file {
-        Some(file) => Project::of_file(file, args.job_type.clone(), build, secrets, context)?,
-        None => Project::whole(build, secrets, context)?,
+        Some(file) => Project::of_file(file, args.job_type.clone(), build, &source, context)?,
+        None => Project::whole(build, &source, context)?,
     };
     if args.file.is_none() {
         note_other_types(&project, &deployed);
@@ -142,7 +150,8 @@ fn note_other_types(project: &Project, deployed: &BTreeSet<String>) {
         let listed = others[..others.len().min(LISTED_TYPES)].join(", ");
         let more = if others.len() > LISTED_TYPES { ", …" } else { "" };
         print_stderr(format!(
-            "note: these types aren't in this project, and stay deployed until `jobq deployment delete`: {listed}{more}"
+            "note: these types aren't in this project, and stay deployed with their schedules until `jobq deployment \
+             delete`: {listed}{more}"
         ));
     }
 }

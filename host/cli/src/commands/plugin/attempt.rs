@@ -378,7 +378,7 @@ impl Attempt {
         let delay = |delay: Duration| jobq_duration::format(delay);
         let so_far = format!("attempt {} of {}", self.attempt, self.max_attempts);
         match &self.end {
-            AttemptEnd::Complete(_) | AttemptEnd::Continue(_) | AttemptEnd::Requeue => None,
+            AttemptEnd::Complete(_) | AttemptEnd::Withhold(_) | AttemptEnd::Continue(_) | AttemptEnd::Requeue => None,
             AttemptEnd::Snooze(after) => Some(match &self.suspended_by {
                 Some(wait) => describe_wait(wait, *after),
                 None => format!("the daemon would run it again in {}", delay(snooze_delay(*after))),

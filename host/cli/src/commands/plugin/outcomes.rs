@@ -137,6 +137,7 @@ impl Outcomes {
                 status: job.map_or(Status::Pending, JobOutcome::status),
                 completed_at: None,
                 size: 0,
+                withheld: None,
                 relation: Relation::of(children.contains(id), None, parent.is_some()),
                 is_dependent: false,
                 job_type: parent.unwrap_or_default(),

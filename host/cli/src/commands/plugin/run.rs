@@ -244,6 +244,7 @@ fn without_effects(grants: &Grants) -> Grants {
         private_hosts: _,
         enqueue,
         restored_by: _,
+        socket_buffers: _,
     } = grants.clone();
     for dir in &mut dirs {
         dir.write = false;

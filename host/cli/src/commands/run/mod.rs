@@ -1,5 +1,6 @@
 //! `jobq run`: the daemon.
 
+mod address;
 pub(crate) mod dev;
 
 use jobq_config::Needs;
@@ -132,6 +133,13 @@ async fn serve(role: &Role, mut signals: Signals, context: &Context) -> anyhow::
     };
     let options = DaemonOptions { compiler: compiler::child_process(settings), is_one_off, ended_attempts };
     let mut daemon = Daemon::start(startup, store.clone(), options).await?;
+    if !is_one_off
+        && daemon.url().is_none()
+        && let Err(failure) = address::refuse_other_queue(daemon.settings()).await
+    {
+        daemon.stop(CancellationToken::new()).await;
+        return Err(failure.into());
+    }
     log_start(&daemon);
     tokio::spawn(systemd::supervise(daemon.health()));
 

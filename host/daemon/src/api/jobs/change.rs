@@ -1,16 +1,15 @@
 //! Manual retries, cancellations and deletions, by id or by filter. Bulk changes use one transaction per batch.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
 use jobq_queue::{
-    BulkResult, Cancelled, Cascade, Deleted, DropSteps, Id, JobRef, Payload, Retried, Selected, Status, Store,
-    StoreError, WriteContext,
+    Cancelled, Cascade, DropSteps, Id, JobRef, Payload, Retried, Status, Store, StoreError, WriteContext,
 };
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
+use super::counts::{Batch, CancelledJobs, ChangedJobs, DeletedJobs, RetriedJobs};
 use super::lookup::no_such_job;
 use crate::api::format::cell::cell;
 use crate::api::{Code, Failure, RequestError};
@@ -48,6 +47,8 @@ pub struct OperationWords {
     pub from: &'static [Status],
     /// The states to select if the user's filter doesn't name any.
     pub default: &'static [Status],
+    /// The other states in which the user may expect such a filter to change jobs. Those that match are counted.
+    pub others: &'static [Status],
     /// Converts the totals of a bulk change to their JSON form.
     pub counts: fn(Batch) -> ChangedJobs,
 }
@@ -59,8 +60,9 @@ pub const RETRY: OperationWords = OperationWords {
     now: "pending",
     from: &[Status::Failed, Status::Dead, Status::Cancelled],
     default: &[Status::Dead],
-    counts: |Batch { changed, key_taken, no_step, gone, .. }| {
-        ChangedJobs::Retried(RetriedJobs { retried: changed, key_taken, no_step, changed_meanwhile: gone })
+    others: &[Status::Failed, Status::Cancelled],
+    counts: |Batch { changed, key_taken, no_step, gone, left, .. }| {
+        ChangedJobs::Retried(RetriedJobs { retried: changed, key_taken, no_step, changed_meanwhile: gone, left })
     },
 };
 
@@ -73,7 +75,10 @@ pub const CANCEL: OperationWords = OperationWords {
     now: "cancelled",
     from: UNFINISHED,
     default: UNFINISHED,
-    counts: |sum| ChangedJobs::Cancelled(CancelledJobs { cancelled: sum.changed, changed_meanwhile: sum.gone }),
+    others: &[],
+    counts: |sum| {
+        ChangedJobs::Cancelled(CancelledJobs { cancelled: sum.changed, changed_meanwhile: sum.gone, left: sum.left })
+    },
 };
 
 /// The wording of messages about deletions.
@@ -83,8 +88,9 @@ pub const DELETE: OperationWords = OperationWords {
     now: "deleted",
     from: &[Status::Pending, Status::Failed, Status::Completed, Status::Dead, Status::Cancelled],
     default: &[Status::Completed, Status::Dead, Status::Cancelled],
-    counts: |Batch { changed, gone, kept, obstacles, .. }| {
-        ChangedJobs::Deleted(DeletedJobs { deleted: changed, changed_meanwhile: gone, kept, obstacles })
+    others: UNFINISHED,
+    counts: |Batch { changed, gone, kept, obstacles, left, .. }| {
+        ChangedJobs::Deleted(DeletedJobs { deleted: changed, changed_meanwhile: gone, kept, obstacles, left })
     },
 };
 
@@ -95,65 +101,6 @@ pub(crate) struct Queue {
     pub(crate) store: Arc<dyn Store>,
     /// Who makes the changes.
     pub(crate) context: WriteContext,
-}
-
-/// The result of one batch, or the sum of several.
-#[derive(Debug, Default)]
-pub struct Batch {
-    /// Jobs that were changed.
-    pub changed: usize,
-    /// Jobs that had left the given states or were deleted meanwhile.
-    pub gone: usize,
-    /// Jobs whose key another job holds.
-    pub key_taken: usize,
-    /// Jobs that don't have the given step, or might not reach it.
-    pub no_step: usize,
-    /// Jobs that cannot be deleted.
-    pub kept: usize,
-    /// The reasons why the `kept` jobs can't be deleted.
-    pub obstacles: BTreeSet<String>,
-}
-
-impl Batch {
-    /// Adds the counts of another batch.
-    pub fn add(&mut self, other: Self) {
-        self.changed += other.changed;
-        self.gone += other.gone;
-        self.key_taken += other.key_taken;
-        self.no_step += other.no_step;
-        self.kept += other.kept;
-        self.obstacles.extend(other.obstacles);
-    }
-}
-
-impl From<BulkResult> for Batch {
-    fn from(result: BulkResult) -> Self {
-        let BulkResult { moved, gone, key_taken, no_step } = result;
-        Self { changed: moved, gone, key_taken, no_step, ..Self::default() }
-    }
-}
-
-impl From<ChangedJobs> for Batch {
-    fn from(counts: ChangedJobs) -> Self {
-        match counts {
-            ChangedJobs::Retried(RetriedJobs { retried, key_taken, no_step, changed_meanwhile }) => {
-                Self { changed: retried, gone: changed_meanwhile, key_taken, no_step, ..Self::default() }
-            }
-            ChangedJobs::Cancelled(CancelledJobs { cancelled, changed_meanwhile }) => {
-                Self { changed: cancelled, gone: changed_meanwhile, ..Self::default() }
-            }
-            ChangedJobs::Deleted(DeletedJobs { deleted, changed_meanwhile, kept, obstacles }) => {
-                Self { changed: deleted, gone: changed_meanwhile, kept, obstacles, ..Self::default() }
-            }
-        }
-    }
-}
-
-impl From<Deleted> for Batch {
-    fn from(result: Deleted) -> Self {
-        let Deleted { deleted, gone, kept, obstacles } = result;
-        Self { changed: deleted, gone, kept, obstacles, ..Self::default() }
-    }
 }
 
 impl Change {
@@ -412,73 +359,6 @@ pub struct ChangedJob {
 impl ChangedJob {
     pub(crate) fn new(id: &Id, was: Status, now: &'static str) -> Self {
         Self { id: id.as_str().to_owned(), was: Some(was.as_str()), status: Some(now), error: None }
-    }
-}
-
-/// The result of a bulk change.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-#[serde(untagged)]
-pub enum ChangedJobs {
-    /// The result of a bulk retry.
-    Retried(RetriedJobs),
-    /// The result of a bulk cancellation.
-    Cancelled(CancelledJobs),
-    /// The result of a bulk deletion.
-    Deleted(DeletedJobs),
-}
-
-/// The counts for a bulk retry.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-pub struct RetriedJobs {
-    /// The number of jobs retried.
-    pub retried: usize,
-    /// The number of jobs skipped because another job holds their unique key, or has replaced them.
-    pub key_taken: usize,
-    /// The number of jobs skipped because they don't have the given step, or might not reach it.
-    pub no_step: usize,
-    /// The number of jobs skipped because they changed after they were selected.
-    pub changed_meanwhile: usize,
-}
-
-/// The counts for a bulk cancellation.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-pub struct CancelledJobs {
-    /// The number of jobs cancelled.
-    pub cancelled: usize,
-    /// The number of jobs skipped because they changed after they were selected.
-    pub changed_meanwhile: usize,
-}
-
-/// The counts for a bulk deletion.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-pub struct DeletedJobs {
-    /// The number of jobs deleted.
-    pub deleted: usize,
-    /// The number of jobs skipped because they changed after they were selected.
-    pub changed_meanwhile: usize,
-    /// The number of jobs kept because something still refers to them.
-    pub kept: usize,
-    /// The reasons why they were kept. Only present if any were.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub obstacles: BTreeSet<String>,
-}
-
-/// The result of a dry run.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-#[schemars(inline)]
-pub struct DryRun {
-    /// Always `true`.
-    pub dry_run: bool,
-    /// The number of matching jobs.
-    pub matched: usize,
-    /// The ids of the first ten matching jobs.
-    pub first: Vec<String>,
-}
-
-impl From<&Selected> for DryRun {
-    fn from(selected: &Selected) -> Self {
-        let first = selected.first.iter().map(|id| id.as_str().to_owned()).collect();
-        Self { dry_run: true, matched: selected.jobs.len(), first }
     }
 }
 

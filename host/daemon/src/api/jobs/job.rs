@@ -45,7 +45,7 @@ pub struct JobSummary {
     pub started_at: Option<Instant>,
     /// When the job finished.
     pub completed_at: Option<Instant>,
-    /// The error of the latest failed attempt. Lists show only its first line.
+    /// The error of the latest failed attempt, or why a completed job has no result. Lists show only its first line.
     pub error: Option<String>,
     /// When the job was enqueued.
     pub created_at: Instant,
@@ -144,7 +144,7 @@ pub struct Job {
     pub summary: JobSummary,
     /// The payload as JSON text, exactly as it was enqueued.
     pub payload: String,
-    /// The result, exactly as the handler returned it.
+    /// The result, exactly as the handler returned it. A result that contains a secret is withheld, and `error` says so.
     pub result: Option<String>,
 }
 

@@ -4,6 +4,7 @@ pub(crate) mod authorize;
 pub mod automatic_key;
 pub mod bulk;
 pub mod change;
+pub mod counts;
 pub mod dead_groups;
 pub mod edit;
 mod error_pattern;

@@ -4,7 +4,8 @@ use jobq_queue::{Filter, Selected};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::change::{BATCH, ChangedJobs, DryRun, OperationWords, words};
+use super::change::{BATCH, OperationWords, words};
+use super::counts::{ChangedJobs, DryRun, LeftJobs};
 use super::filter::JobFilter;
 use super::job_set::JobSet;
 use crate::api::Failure;
@@ -127,9 +128,9 @@ pub struct Counted {
 }
 
 impl Counted {
-    pub(crate) fn new(selected: &Selected, is_split: bool, hint: Option<String>) -> Self {
+    pub(crate) fn new(selected: &Selected, left: Option<LeftJobs>, is_split: bool, hint: Option<String>) -> Self {
         let parts = if is_split { JobSet::parts(&selected.jobs, PART) } else { Vec::new() };
-        Self { dry_run: DryRun::from(selected), selection: JobSet::of(&selected.jobs), parts, hint }
+        Self { dry_run: DryRun { left, ..DryRun::from(selected) }, selection: JobSet::of(&selected.jobs), parts, hint }
     }
 }
 

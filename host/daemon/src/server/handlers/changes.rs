@@ -7,7 +7,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::NoContent;
-use jobq_queue::{Cascade, DropSteps, Filter, Id, JobTime, Payload, Status, StoreError, TypeSet};
+use jobq_queue::{Cascade, DropSteps, Filter, Id, JobTime, Payload, Selected, Status, StoreError, TypeSet};
 use jobq_worker::authorization::check_ceiling;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -17,6 +17,7 @@ use crate::api::RequestError;
 use crate::api::addition::Addition;
 use crate::api::format::enums::JobStatus;
 use crate::api::jobs::change::{self, CANCEL, Change, ChangedJob, DELETE, RETRY};
+use crate::api::jobs::counts::{Batch, LeftJobs};
 use crate::api::jobs::edit::EditFields;
 use crate::api::jobs::job::Job;
 use crate::api::jobs::lookup::no_such_job;
@@ -214,6 +215,27 @@ async fn many(
     Ok(Json(changed))
 }
 
+/// Counts the jobs that match `filter` but are beyond its limit, and those that would match in the `other_states`.
+async fn count_left(
+    view: &View<'_>,
+    filter: &Filter,
+    other_states: &[Status],
+    selected: &Selected,
+) -> Result<Option<LeftJobs>, Problem> {
+    let unlimited = Filter { limit: usize::MAX, ..filter.clone() };
+    let mut left = LeftJobs::default();
+    if selected.jobs.len() == filter.limit {
+        left.over_limit = view.select(&unlimited).await?.jobs.len().saturating_sub(filter.limit);
+    }
+    for status in other_states {
+        let count = view.select(&Filter { states: vec![*status], ..unlimited.clone() }).await?.jobs.len();
+        if count > 0 {
+            left.other_states.insert(status.to_string(), count);
+        }
+    }
+    Ok(if left == LeftJobs::default() { None } else { Some(left) })
+}
+
 /// A request to change several jobs.
 struct ChangeRequest<'a> {
     app: &'a App,
@@ -227,11 +249,15 @@ impl ChangeRequest<'_> {
     async fn by_filter(&self, body: &SelectionBody) -> Result<Changed, Problem> {
         let Self { app, client, author, change, .. } = self;
         let view = View::new(app, client);
-        let filter = body.resolve(view.filter(&body.filter, JobTime::Latest).await?, change.operation())?;
+        let asked = view.filter(&body.filter, JobTime::Latest).await?;
+        let other_states = if asked.states.is_empty() { change.operation().others } else { &[] };
+        let filter = body.resolve(asked, change.operation())?;
         let selected = view.select(&filter).await?;
+        // The dry run that has returned `only` has counted them.
+        let left = if body.only.is_none() { count_left(&view, &filter, other_states, &selected).await? } else { None };
         if self.is_dry_run {
             let hint = if selected.jobs.is_empty() { view.unknown_type(&filter, &app.settings()) } else { None };
-            return Ok(Changed::Would(Counted::new(&selected, body.split, hint)));
+            return Ok(Changed::Would(Counted::new(&selected, left, body.split, hint)));
         }
 
         let is_retry = matches!(change, Change::Retry(_));
@@ -239,7 +265,7 @@ impl ChangeRequest<'_> {
             if is_retry { author.to_add(app, client, &retry_of(client, &filter)).await? } else { author.to_change() };
         let _rooms = if is_retry { readmit_all(app, client, &filter).await? } else { Vec::new() };
         let sum = change.many(&app.queue(context), &selected.jobs, &filter.states).await?;
-        Ok(Changed::Done((change.operation().counts)(sum)))
+        Ok(Changed::Done((change.operation().counts)(Batch { left, ..sum })))
     }
 
     /// Changes the jobs with these ids. A job that is missing or in the wrong state is skipped.

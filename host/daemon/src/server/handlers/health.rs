@@ -8,11 +8,13 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use jobq_queue::{Daemon, StoreError};
 
+use crate::server::QUEUE_HEADER;
 use crate::server::app::App;
 
 /// Always succeeds. It doesn't use the database, so it only shows that the daemon is responding.
-pub(crate) async fn livez() -> String {
-    "ok\n".to_owned()
+pub(crate) async fn livez(State(app): State<Arc<App>>) -> ([(&'static str, String); 1], String) {
+    let queue_id = app.host.as_ref().map(|host| host.queue_id.clone()).unwrap_or_default();
+    ([(QUEUE_HEADER, queue_id)], "ok\n".to_owned())
 }
 
 /// Reports whether the daemon is ready: it has loaded its handlers since it started, its claims and writes succeed,

@@ -15,11 +15,11 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use jobq_config::Settings;
 use jobq_hosting::Deployer;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jobq_hosting::{Action, DeployError, DraftCode, Outcome, Precondition, ReleaseDraft};
-use jobq_queue::{CodeOwner, ScheduleSpec, TenantName};
+use jobq_queue::{CodeOwner, JobType, ScheduleSpec, TenantName};
 
 use super::schedules;
 use crate::api::releases::{ReleaseFields, ReleaseObject, Released, Releases};
@@ -75,8 +75,31 @@ pub(crate) async fn create(
     for spec in draft.schedules.iter().filter(|spec| !draft.types.contains_key(spec.job_type.as_str())) {
         schedules::require_handler(&app, spec).await.map_err(|problem| about_schedule(&spec.name, problem))?;
     }
+    if draft.is_whole_project {
+        require_granted_types(&app, &client, &draft).await?;
+    }
     let outcome = store(&app, &client, &author, &draft, is_dry_run).await?;
     Ok(Created { is_new: outcome.number.is_some(), object: outcome.into() })
+}
+
+/// Fails if a grant in `draft` names a job type that has no handler, whose jobs would never run.
+async fn require_granted_types(app: &App, client: &Client, draft: &ReleaseDraft) -> Result<(), Problem> {
+    let mut known: BTreeSet<JobType> = draft.types.keys().cloned().collect();
+    for (job_type, version) in &draft.types {
+        for key in ["enqueue", "read_results"] {
+            let grant = version.settings.as_ref().and_then(|settings| settings.get(key)?.as_array());
+            // Patterns aren't job types. A client doesn't learn which types exist outside its own.
+            let named = grant.into_iter().flatten().filter_map(|name| JobType::parse(name.as_str()?).ok());
+            for granted in named.filter(|granted| client.check_type(granted.as_str()).is_ok()) {
+                if !known.contains(&granted) && !app.is_known(&granted).await? {
+                    let detail = format!("`{job_type}` is refused: `{key}` names `{granted}`, which has no handler");
+                    return Err(Problem::not_found(detail).hint("check its name, or deploy its file first"));
+                }
+                known.insert(granted);
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Stores the release that undoes another, which is a number or `latest`.
@@ -173,7 +196,9 @@ fn draft(fields: ReleaseFields, client: &Client, settings: &Settings) -> Result<
     for (name, fields) in &fields.schedules {
         specs.push(schedules::spec(name, fields, client, settings).map_err(|problem| about_schedule(name, problem))?);
     }
-    Ok(ReleaseDraft::new(types, specs))
+    let mut draft = ReleaseDraft::new(types, specs);
+    draft.is_whole_project = fields.whole_project;
+    Ok(draft)
 }
 
 fn about_schedule(name: &str, problem: Problem) -> Problem {

@@ -76,8 +76,15 @@ pub(crate) async fn put(
     require_handler(&app, &spec).await?;
 
     if is_dry_run {
-        let schedule =
-            Schedule { spec, is_from_settings: false, next_at: None, last_at: None, paused_at: None, error: None };
+        let schedule = Schedule {
+            spec,
+            is_from_settings: false,
+            deployed_with: None,
+            next_at: None,
+            last_at: None,
+            paused_at: None,
+            error: None,
+        };
         return Ok(Created { is_new: false, object: ScheduleObject::new(schedule, app.store.now()) });
     }
 

@@ -14,7 +14,7 @@ use crate::server::request::access::Client;
 
 /// Describes the caller. Any valid token may ask, whatever its roles.
 pub(crate) async fn session(State(app): State<Arc<App>>, client: Client) -> Result<Json<Session>, Problem> {
-    if client == Client::Anonymous {
+    if matches!(client, Client::Anonymous | Client::OtherLocalUser) {
         client.check(Role::Read)?;
     }
 

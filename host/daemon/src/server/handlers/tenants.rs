@@ -158,7 +158,7 @@ fn parse_name(client: &Client, name: &str) -> Result<TenantName, Problem> {
 
 /// Without tokens, any local process could erase a tenant, and a tenant's token would limit nothing.
 fn require_token(client: &Client) -> Result<(), Problem> {
-    if *client == Client::Anyone {
+    if *client == Client::LocalOperator {
         let problem = Problem::forbidden("managing tenants is off, because this daemon has no tokens");
         return Err(problem.hint("create one with `jobq token new NAME --role operate`"));
     }

@@ -437,6 +437,9 @@ pub(crate) struct CompleteBody {
     #[serde(default, deserialize_with = "deserialize_some")]
     #[schemars(with = "serde_json::Value")]
     result: Option<Box<RawValue>>,
+    /// The name of a secret that the result contains. Send it instead of `result`. The job completes without a result.
+    #[serde(default)]
+    withheld_secret: Option<String>,
     /// Jobs to enqueue in the same transaction. Also requires the `enqueue` role.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<JobFields>")]
@@ -467,7 +470,7 @@ pub(crate) async fn complete(
     State(app): State<Arc<App>>,
     client: Client,
     author: Author,
-    JsonBody(CompleteBody { lease, result, enqueue, reached }): JsonBody<CompleteBody>,
+    JsonBody(CompleteBody { lease, result, withheld_secret, enqueue, reached }): JsonBody<CompleteBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let result = json_text(result);
@@ -475,7 +478,11 @@ pub(crate) async fn complete(
     to_response(
         app.host()?
             .external
-            .report(&author.to_change(), &lease, Report::Completed { result, follow_ups: jobs, reached })
+            .report(
+                &author.to_change(),
+                &lease,
+                Report::Completed { result, withheld_secret, follow_ups: jobs, reached },
+            )
             .await?,
     )
 }

@@ -38,6 +38,9 @@ struct Completion {
     #[serde(default, deserialize_with = "deserialize_some")]
     #[schemars(with = "serde_json::Value")]
     result: Option<Box<RawValue>>,
+    /// The name of a secret that the result contains. Send it instead of `result`. The job completes without a result.
+    #[serde(default)]
+    withheld_secret: Option<String>,
     /// The names of all steps and waits that the handler has reached in this attempt.
     #[serde(default)]
     reached: Vec<String>,
@@ -63,16 +66,16 @@ pub(crate) async fn complete(
         return Err(Problem::bad_request(detail));
     }
     let (leases, results): (Vec<_>, Vec<_>) =
-        completions.into_iter().map(|it| (it.lease, (it.result, it.reached))).unzip();
+        completions.into_iter().map(|it| (it.lease, (it.result, it.withheld_secret, it.reached))).unzip();
     let leases = WorkLease::authorize_each(leases, &app, &client).await?;
 
     let mut errors = Vec::with_capacity(leases.len());
     let mut reports = Vec::with_capacity(leases.len());
-    for (lease, (result, reached)) in leases.into_iter().zip(results) {
+    for (lease, (result, withheld_secret, reached)) in leases.into_iter().zip(results) {
         match lease {
             Ok(lease) => {
                 let result = json_text(result);
-                reports.push((lease, Report::Completed { result, follow_ups: Vec::new(), reached }));
+                reports.push((lease, Report::Completed { result, withheld_secret, follow_ups: Vec::new(), reached }));
                 errors.push(None);
             }
             Err(_) => errors.push(Some(WorkLease::not_allowed())),

@@ -81,6 +81,7 @@ impl Operation {
             no_content: None,
             limits_lock_wait: false,
             policy: Policy {
+                is_open_locally: false,
                 role: Some(role),
                 is_scoped: false,
                 lane: |_| Lane::Ordinary,
@@ -99,6 +100,11 @@ impl Operation {
     /// Lets clients call the route without a token.
     pub(super) fn unauthenticated(self) -> Self {
         Self { policy: Policy { role: None, ..self.policy }, ..self }
+    }
+
+    /// Lets every local user call the route while the daemon has no tokens.
+    pub(super) fn open_locally(self) -> Self {
+        Self { policy: Policy { is_open_locally: true, ..self.policy }, ..self }
     }
 
     /// Allows tokens that are limited to some job types to call the route. The handler must then neither show nor

@@ -22,8 +22,10 @@ const TENANT_ROLES: [Role; 5] = [Role::Read, Role::Enqueue, Role::Signal, Role::
 /// The sender of a request, stored in its extensions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Client {
-    /// No tokens are configured, so every local client has full access.
-    Anyone,
+    /// No tokens are configured, and the client is a [trusted](Peer::is_trusted) local user, who has full access.
+    LocalOperator,
+    /// No tokens are configured, and the client is any other local user, who may only read the metrics.
+    OtherLocalUser,
     /// A command that has opened the database itself.
     CommandLine,
     /// A client without a valid token.
@@ -49,10 +51,10 @@ impl Client {
     /// If no tokens are configured, only local clients get access, and remote clients are `Anonymous`. This matters
     /// when a reload removes all tokens, because the daemon keeps listening on its public address until it is
     /// restarted.
-    pub(crate) fn of(headers: &HeaderMap, peer: Option<&Peer>, settings: &Settings) -> Self {
+    pub(crate) async fn of(headers: &HeaderMap, peer: Option<&Peer>, settings: &Settings) -> Self {
         if settings.server.tokens.is_empty() {
-            let is_local = peer.is_some_and(|Peer(address)| address.to_canonical().is_loopback());
-            return if is_local { Self::Anyone } else { Self::Anonymous };
+            let Some(peer) = peer.filter(|peer| peer.is_local()) else { return Self::Anonymous };
+            return if peer.is_trusted(settings).await { Self::LocalOperator } else { Self::OtherLocalUser };
         }
         if let Some(value) = headers.get(AUTHORIZATION)
             && let Ok(value) = value.to_str()
@@ -79,11 +81,20 @@ impl Client {
     /// Refuses a client that lacks this role.
     pub(crate) fn check(&self, role: Role) -> Result<(), Problem> {
         match self {
-            Self::Anyone | Self::CommandLine => Ok(()),
+            Self::LocalOperator | Self::CommandLine => Ok(()),
             Self::Known { token, .. } if token.roles.contains(&role) => Ok(()),
             Self::Known { name, .. } => {
                 let detail = format!("the token `{name}` lacks the role `{}`", role.as_str());
                 Err(lacking(name, "roles", detail).about_role(role))
+            }
+            Self::OtherLocalUser => {
+                let detail = format!(
+                    "this user needs a token, because it can't write to the daemon's database; create one with \
+                     `jobq token new NAME --role {}`",
+                    role.as_str()
+                );
+                let hint = "add its lines to the daemon's jobq.toml, and send `Authorization: Bearer TOKEN`";
+                Err(Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail).hint(hint).about_role(role))
             }
             Self::Anonymous => {
                 let detail = "the token is missing, unknown or revoked";
@@ -182,7 +193,7 @@ impl Client {
     /// Refuses to change deployments if the daemon has no tokens. Any local process could otherwise run code with the
     /// grants of a ceiling.
     pub(crate) fn check_may_deploy(&self) -> Result<(), Problem> {
-        if *self != Self::Anyone {
+        if *self != Self::LocalOperator {
             return Ok(());
         }
         let problem = Problem::forbidden("deploying over HTTP is off, because this daemon has no tokens");
@@ -204,7 +215,7 @@ impl Client {
     /// Identifies the client again after a reload, or a change to the tenants.
     pub(crate) fn again(&self, settings: &Settings) -> Self {
         match self {
-            Self::Anyone if settings.server.tokens.is_empty() => Self::Anyone,
+            Self::LocalOperator | Self::OtherLocalUser if settings.server.tokens.is_empty() => self.clone(),
             Self::CommandLine => Self::CommandLine,
             Self::Known { token, .. } => Self::holding(Digest(token.sha256), settings),
             _ => Self::Anonymous,

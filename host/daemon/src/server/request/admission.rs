@@ -26,6 +26,8 @@ use crate::server::transport::slots::{Busy, Slot};
 pub(crate) struct Policy {
     /// The role that the client must have, or `None` if the route needs no token.
     pub(crate) role: Option<Role>,
+    /// Whether every local user may call the route while the daemon has no tokens.
+    pub(crate) is_open_locally: bool,
     /// Whether the handler restricts itself to the client's job types. If it doesn't, tokens that are limited to some
     /// types are refused.
     pub(crate) is_scoped: bool,
@@ -42,6 +44,9 @@ pub(crate) struct Policy {
 impl Policy {
     fn authorize(&self, client: &Client) -> Result<(), Problem> {
         let Some(role) = self.role else { return Ok(()) };
+        if self.is_open_locally && *client == Client::OtherLocalUser {
+            return Ok(());
+        }
         client.check(role)?;
         if self.is_scoped { Ok(()) } else { client.check_all_types() }
     }

@@ -35,7 +35,7 @@ impl<S: Sync> FromRequestParts<S> for Author {
         if parts.extensions.get() == Some(&Client::CommandLine) {
             return Ok(Self { name: WriteContext::local().author.clone(), lock_deadline, work });
         }
-        let address = parts.extensions.get::<Peer>().map_or_else(|| "unknown".to_owned(), |peer| peer.0.to_string());
+        let address = parts.extensions.get::<Peer>().map_or_else(|| "unknown".to_owned(), |peer| peer.ip().to_string());
         let name = match parts.extensions.get() {
             Some(Client::Known { name, .. }) => name,
             // Only browsers send `Sec-Fetch-Site`.

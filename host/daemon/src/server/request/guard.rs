@@ -72,13 +72,13 @@ async fn identify(app: &App, head: &Parts, settings: &Settings) -> Result<Client
         return Ok(Client::CommandLine);
     }
     check(&head.method, &head.uri, &head.headers, &settings.server.hosts)?;
-    let client = Client::of(&head.headers, head.extensions.get(), settings);
+    let client = Client::of(&head.headers, head.extensions.get(), settings).await;
     let may_be_tenant = head.headers.contains_key(AUTHORIZATION) && settings.worker.job_types.has_plans();
     if client != Client::Anonymous || !may_be_tenant {
         return Ok(client);
     }
     app.refresh_tenants().await?;
-    Ok(Client::of(&head.headers, head.extensions.get(), settings))
+    Ok(Client::of(&head.headers, head.extensions.get(), settings).await)
 }
 
 fn add_security_headers(headers: &mut HeaderMap) {

@@ -31,7 +31,7 @@ pub(crate) fn key_of(headers: &HeaderMap, body: &[u8], client: &Client) -> Resul
     let owner = match client {
         Client::Known { name, tenant_since: Some(since), .. } => format!("{name} {}\0", since.as_millis()),
         Client::Known { name, .. } => format!("{name}\0"),
-        Client::Anyone | Client::CommandLine | Client::Anonymous => String::new(),
+        Client::LocalOperator | Client::OtherLocalUser | Client::CommandLine | Client::Anonymous => String::new(),
     };
     Ok(Some(RequestKey { key: Digest::of(&[owner.as_bytes(), key.as_bytes()].concat()), body: Digest::of(body) }))
 }

@@ -62,8 +62,10 @@ pub(crate) async fn accept(
         };
         match accepted {
             Ok((stream, peer)) => {
+                let Ok(server) = stream.local_addr() else { continue };
                 let slot = slots.admit(peer.ip()).await;
-                let connection = Connection { peer: Peer(peer.ip()), router: router.clone(), slot, stop: stop.clone() };
+                let connection =
+                    Connection { peer: Peer::new(peer, server), router: router.clone(), slot, stop: stop.clone() };
                 let tls = tls.load().as_ref().map(|certificate| certificate.config.clone());
                 tasks.spawn(connection.accept(stream, tls));
             }
@@ -118,7 +120,7 @@ impl Connection {
     /// daemon is stopping.
     async fn respond(&self, stream: impl AsyncRead + AsyncWrite + Unpin) -> bool {
         let service = service_fn(|mut request: Request<Incoming>| {
-            request.extensions_mut().insert(self.peer);
+            request.extensions_mut().insert(self.peer.clone());
             request.extensions_mut().insert(self.slot.clone());
             self.router.clone().call(request)
         });

@@ -49,6 +49,16 @@ impl Tags {
         Ok(())
     }
 
+    /// Adds the tags of the job that enqueues this one, except for jobq's own and those that are already set. Tags that
+    /// don't fit are left out. Intended for backends.
+    pub fn inherit(&mut self, creator: &Self) {
+        for (name, value) in creator.iter().filter(|(name, _)| !name.starts_with("jobq.")) {
+            if self.get(name).is_none() {
+                _ = self.set(name, value);
+            }
+        }
+    }
+
     /// Validates a tag name.
     ///
     /// # Errors

@@ -44,8 +44,11 @@ pub(crate) async fn store(tx: &dyn Tx, release: &NewRelease) -> Result<Result<u6
     write_types(tx, release).await?;
     for change in &release.contents.schedules {
         match &change.after {
-            Some(spec) => schedules::write(tx, spec, "sql").await?,
+            Some(spec) => schedules::write(tx, spec, "sql", change.deployed_with_after.as_deref()).await?,
             None => schedules::remove(tx, &change.name).await?,
+        }
+        if change.is_paused {
+            schedules::set_paused(tx, &change.name, true).await?;
         }
     }
     record(tx, release).await.map(Ok)

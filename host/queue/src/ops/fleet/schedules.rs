@@ -12,7 +12,7 @@ macro_rules! select {
     ($rest:literal) => {
         concat!(
             r#"SELECT name, type, payload, cron, every_ms, zone, missed, overlap, jitter_ms,
-                   source = 'toml' AS is_from_settings, next_at, last_at, paused_at, error
+                   source = 'toml' AS is_from_settings, deployed_with, next_at, last_at, paused_at, error
                FROM "jobs__schedules" "#,
             $rest
         )
@@ -36,10 +36,11 @@ pub(super) const LOCK: Sql = sql!(r#"{postgres: LOCK TABLE "jobs__schedules" IN 
 /// Adds or updates a schedule. If its timing has changed, a trigger resets `next_at` to NULL.
 const SET: Sql = sql!(
     r#"
-    INSERT INTO "jobs__schedules" (source, name, type, payload, cron, every_ms, zone, missed, overlap, jitter_ms)
-    VALUES ($10, $1, $2, $3, $4, $5, $6, $7, $8, $9)
+    INSERT INTO "jobs__schedules" (
+        source, name, type, payload, cron, every_ms, zone, missed, overlap, jitter_ms, deployed_with)
+    VALUES ($10, $1, $2, $3, $4, $5, $6, $7, $8, $9, $11)
     ON CONFLICT (name) DO UPDATE SET source = $10, type = $2, payload = $3, cron = $4, every_ms = $5, zone = $6,
-        missed = $7, overlap = $8, jitter_ms = $9, error = NULL"#
+        missed = $7, overlap = $8, jitter_ms = $9, deployed_with = $11, error = NULL"#
 );
 
 const REMOVE: Sql = sql!(r#"DELETE FROM "jobs__schedules" WHERE name = ANY ($1)"#);
@@ -87,6 +88,7 @@ fn read(row: &dyn Row) -> Result<Schedule> {
             jitter_ms: row.get("jitter_ms")?,
         },
         is_from_settings: row.get("is_from_settings")?,
+        deployed_with: row.get("deployed_with")?,
         next_at: row.get("next_at")?,
         last_at: row.get("last_at")?,
         paused_at: row.get("paused_at")?,
@@ -99,7 +101,7 @@ pub(crate) async fn set(tx: &dyn Tx, specs: &[ScheduleSpec], remove: &[String]) 
     tx.execute(LOCK, &[]).await?;
     let changes = ScheduleChanges::between(&all(tx).await?.all, specs, remove);
     for spec in specs.iter().filter(|spec| changes.include(&spec.name)) {
-        write(tx, spec, "toml").await?;
+        write(tx, spec, "toml", None).await?;
     }
     tx.execute(REMOVE, &[&changes.removed]).await?;
     daemons::revise_shared_settings(tx).await?;
@@ -123,7 +125,7 @@ pub(crate) async fn put(tx: &dyn Tx, new: &NewSchedule) -> Result<Result<bool, S
     {
         return Ok(Err(ScheduleRefusal::OverQuota));
     }
-    write(tx, &new.spec, "sql").await?;
+    write(tx, &new.spec, "sql", old.as_ref().and_then(|old| old.deployed_with.as_deref())).await?;
     Ok(Ok(old.is_none()))
 }
 
@@ -157,11 +159,14 @@ pub(super) async fn check_owner(
     Ok(schedule.check_owner(types, &daemons))
 }
 
-pub(super) async fn write(tx: &dyn Tx, spec: &ScheduleSpec, source: &str) -> Result<()> {
+pub(super) async fn write(tx: &dyn Tx, spec: &ScheduleSpec, source: &str, deployed_with: Option<&str>) -> Result<()> {
     let ScheduleSpec { name, job_type, payload, cron, every_ms, zone, missed, overlap, jitter_ms } = spec;
-    tx.execute(SET, &[name, job_type, payload, cron, every_ms, zone, missed, overlap, jitter_ms, &source])
-        .await
-        .map(drop)
+    tx.execute(
+        SET,
+        &[name, job_type, payload, cron, every_ms, zone, missed, overlap, jitter_ms, &source, &deployed_with],
+    )
+    .await
+    .map(drop)
 }
 
 pub(crate) async fn tick(tx: &dyn Tx, tick: &Tick) -> Result<Ticked> {

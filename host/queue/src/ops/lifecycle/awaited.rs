@@ -24,6 +24,7 @@ const CANDIDATES: Sql = sql!(
     r#"
     SELECT job.seq, job.id, job.type, job.status, job.completed_at, job.enqueued_by,
         coalesce(octet_length(job.result), 0) + coalesce(octet_length(job.error), 0) AS size,
+        CASE WHEN job.status = 'completed' AND job.result IS NULL THEN job.error END AS withheld,
         coalesce(job.seq > $1 AND job.enqueued_by = (SELECT id FROM "jobs" WHERE seq = $1), false) AS is_child,
         EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND parent = job.seq AND NOT awaited) AS is_dependency
     FROM "jobs" AS job WHERE job.id = ANY ($2)"#
@@ -210,6 +211,7 @@ impl Candidates {
                 status: row.get("status")?,
                 completed_at: row.get("completed_at")?,
                 size: row.get("size")?,
+                withheld: row.any_text("withheld")?,
                 relation: Relation::of(row.get("is_child")?, by_key, row.get("is_dependency")?),
                 is_dependent: dependents.contains(&row.get("seq")?),
             };

@@ -71,6 +71,8 @@ const UNCLAIM: Sql = sql!(
     WHERE (seq, lease, worker) = {postgres: (job, token, name)} {sqlite: ($1, $2, $3)} AND status = 'running'"#
 );
 
+const WITHHOLD: Sql = sql!(r#"UPDATE "jobs" SET result = NULL, error = $2 WHERE seq = $1"#);
+
 /// running → completed. The job completes before its follow-ups are added, so that a follow-up may take its unique key.
 pub(crate) async fn complete(
     tx: &dyn Tx,
@@ -87,6 +89,20 @@ pub(crate) async fn complete(
             successors::pass_signals_to_follow_up(tx, job).await?;
         }
         drop_steps(tx, &[receipt]).await?;
+    }
+    Ok(written)
+}
+
+/// Like [`complete`], but the job gets `reason` as its error, and no result.
+pub(crate) async fn withhold(
+    tx: &dyn Tx,
+    receipt: &Receipt,
+    reason: &str,
+    follow_ups: &[NewJob],
+) -> Result<AttemptWrite> {
+    let written = complete(tx, receipt, "", follow_ups).await?;
+    if written == AttemptWrite::Done {
+        tx.execute(WITHHOLD, &[&receipt.lease.job, &AnyText(reason)]).await?;
     }
     Ok(written)
 }

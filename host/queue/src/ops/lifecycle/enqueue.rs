@@ -9,24 +9,27 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use super::dependencies::{self, NewDependency};
 use super::holders::{self, ByKey, TypedKey};
 use super::replace::{self, Holder, Inserted, Replaceable, Replaced};
+use crate::ops::query::job_row;
 use crate::policy::replace::{Replacement, cycle_refusal};
 use crate::sql::{Error, OnRow, Result, Row, Sql, Tx, column, sql};
 use crate::{Enqueued, Id, JobRef, NewJob, OnDuplicate};
 
-const ID: Sql = sql!(r#"SELECT id FROM "jobs" WHERE seq = $1"#);
+const CREATOR: Sql = sql!(r#"SELECT id, tags FROM "jobs" WHERE seq = $1"#);
 
 pub(crate) async fn enqueue(tx: &dyn Tx, jobs: &[NewJob]) -> Result<Vec<Enqueued>> {
     Ok(enqueue_calls(tx, &[jobs]).await?.pop().unwrap_or_default())
 }
 
-/// Enqueues `follow_ups`, with the id of `job` as their `enqueued_by`.
+/// Enqueues `follow_ups`, with the id of `job` as their `enqueued_by`, and with its tags.
 pub(super) async fn follow_ups(tx: &dyn Tx, job: JobRef, mut follow_ups: Vec<NewJob>) -> Result<Vec<Enqueued>> {
     if follow_ups.is_empty() {
         return Ok(Vec::new());
     }
-    let id: Option<Id> = tx.first(ID, &[&job], |row| row.get("id")).await?;
-    for follow_up in &mut follow_ups {
-        follow_up.enqueued_by.clone_from(&id);
+    if let Some((id, tags)) = tx.first(CREATOR, &[&job], |row| Ok((row.get::<Id>("id")?, job_row::tags(row)?))).await? {
+        for follow_up in &mut follow_ups {
+            follow_up.enqueued_by = Some(id.clone());
+            follow_up.tags.inherit(&tags);
+        }
     }
     enqueue(tx, &follow_ups).await
 }

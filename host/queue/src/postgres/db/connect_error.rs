@@ -5,7 +5,8 @@ use std::fmt;
 use tokio_postgres::error::{DbError, SqlState};
 use tokio_rustls::rustls;
 
-use super::driver_error::{is_lost, text, tls_failure};
+use super::connector::CleartextRefused;
+use super::driver_error::{is_cleartext_refused, is_lost, text, tls_failure};
 
 /// PgBouncer gives all its errors the code for a protocol violation, so only the text tells a refusal from a server
 /// that is away. These are parts of its refusals, including those that it passes on from the server.
@@ -76,6 +77,10 @@ impl From<tokio_postgres::Error> for ConnectError {
         let text = text(&error);
         if let Some(error) = error.as_db_error() {
             return Self { hint: error.hint().map(str::to_owned), ..Self::new(cause_of(error), text) };
+        }
+        if is_cleartext_refused(&error) {
+            let hint = "turn on TLS or SCRAM at the server, or add `sslmode=disable` to the URL to send it anyway";
+            return Self { hint: Some(hint.to_owned()), ..Self::new(Cause::Refused, CleartextRefused) };
         }
         match tls_failure(&error) {
             Some(rustls::Error::InvalidCertificate(_)) => Self::new(Cause::Untrusted, text),

@@ -1,14 +1,14 @@
 //! Logs in at one address, with TLS or without as `sslmode` allows, and checks what kind of server is there.
 
-use tokio_postgres::config::SslMode;
+use tokio_postgres::config::{SslMode, SslNegotiation};
 use tokio_postgres::error::SqlState;
-use tokio_postgres::tls::MakeTlsConnect;
 use tokio_postgres::{Client, Config, Error, SimpleQueryMessage, Socket};
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tokio_rustls::rustls;
 
 use super::connect_error::{Cause, ConnectError};
-use super::driver_error::tls_failure;
+use super::connector::{Connector, Start, Stream};
+use super::driver_error::{is_cleartext_refused, tls_failure};
 use super::tls::Mode;
 use crate::postgres::url::server::Target;
 
@@ -16,7 +16,7 @@ const IS_READ_ONLY: &str = "SELECT pg_catalog.current_setting('transaction_read_
 const IS_STANDBY: &str = "SELECT pg_catalog.pg_is_in_recovery()";
 
 /// The socket of a [`Client`]. It must be polled for the client to make progress, and dropping it disconnects.
-pub(crate) type Transport = tokio_postgres::Connection<Socket, <MakeRustlsConnect as MakeTlsConnect<Socket>>::Stream>;
+pub(crate) type Transport = tokio_postgres::Connection<Socket, Stream>;
 
 pub(crate) type LoggedIn = (Client, Transport);
 
@@ -47,22 +47,28 @@ pub(super) async fn log_in(
 }
 
 /// Logs in the way that `mode` prefers. If the server refuses that and the mode allows both, tries the other way.
-async fn negotiate(mut config: Config, mode: Mode, connector: &MakeRustlsConnect) -> Result<LoggedIn, ConnectError> {
-    config.ssl_mode(match mode {
-        Mode::Disable | Mode::Allow => SslMode::Disable,
-        Mode::Prefer => SslMode::Prefer,
-        Mode::Require => SslMode::Require,
-    });
-    let error = match config.connect(connector.clone()).await {
+async fn negotiate(mut config: Config, mode: Mode, tls: &MakeRustlsConnect) -> Result<LoggedIn, ConnectError> {
+    match mode {
+        Mode::Disable => config.ssl_mode(SslMode::Disable),
+        Mode::Require => config.ssl_mode(SslMode::Require),
+        // The connector decides whether to use TLS.
+        Mode::Allow | Mode::Prefer => config.ssl_mode(SslMode::Require).ssl_negotiation(SslNegotiation::Direct),
+    };
+    let start = match mode {
+        Mode::Disable | Mode::Allow => Start::Plaintext,
+        Mode::Prefer => Start::AskForTls,
+        Mode::Require => Start::Handshake,
+    };
+    let error = match config.connect(Connector { tls: tls.clone(), start }).await {
         Ok(logged_in) => return Ok(logged_in),
         Err(error) => error,
     };
-    let other_way = match mode {
-        Mode::Allow if error.as_db_error().is_some() => SslMode::Prefer,
-        Mode::Prefer if is_tls_refused(&error) => SslMode::Disable,
+    let start = match mode {
+        Mode::Allow if error.as_db_error().is_some() || is_cleartext_refused(&error) => Start::AskForTls,
+        Mode::Prefer if is_tls_refused(&error) => Start::Plaintext,
         _ => return Err(error.into()),
     };
-    let second = config.ssl_mode(other_way).connect(connector.clone()).await;
+    let second = config.connect(Connector { tls: tls.clone(), start }).await;
     second.map_err(|second| ConnectError::from(error).followed_by(second.into()))
 }
 

@@ -3,6 +3,7 @@
 pub(crate) mod claim_position;
 pub(crate) mod connect_error;
 pub(crate) mod connection;
+mod connector;
 pub(crate) mod copy_text;
 mod driver_error;
 pub(crate) mod error;

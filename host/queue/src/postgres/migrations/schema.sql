@@ -441,6 +441,7 @@ CREATE TABLE "jobs__schedules" (
   last_at   timestamptz(3),                           -- the latest slot that has passed
   paused_at timestamptz(3),
   error     text,                                     -- why it enqueues nothing
+  deployed_with text COLLATE "C",                     -- a job type of the project that deployed it; NULL: none did
   CONSTRAINT "either cron or every_ms must be set" CHECK ((cron IS NULL) <> (every_ms IS NULL))
 );
 

@@ -70,6 +70,13 @@ impl PostgresUrl {
         self.server.password_file.as_deref().into_iter().chain(key)
     }
 
+    /// Describes the hosts and the database, whichever role or options are used to reach them.
+    pub fn location(&self) -> String {
+        let Server { hosts, config, .. } = &*self.server;
+        let hosts: Vec<String> = hosts.iter().map(ToString::to_string).collect();
+        format!("{}/{}", hosts.join(","), config.get_dbname().or(config.get_user()).unwrap_or_default())
+    }
+
     pub(super) fn server(&self) -> &Server {
         &self.server
     }

@@ -15,6 +15,7 @@ use rustix::fs::{Access, access};
 
 use super::error::is_full;
 use super::lock_wait::LockWait;
+use crate::sqlite::files::moved;
 use crate::sqlite::migrations;
 use crate::sqlite::open_error::OpenError;
 use crate::sqlite::options::QueueOptions;
@@ -25,6 +26,15 @@ const READ_BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Opens the write connection, and creates or migrates the queue's tables.
 pub(crate) fn writer(options: &QueueOptions, mode: OpenMode) -> Result<Connection, OpenError> {
+    let connection = writer_even_if_moved(options, mode)?;
+    match moved::destination(&connection, &options.table)? {
+        Some(destination) => Err(OpenError::Moved { table: options.table.clone(), destination }),
+        None => Ok(connection),
+    }
+}
+
+/// Like [`writer`], but also opens a queue that has been moved to another database.
+pub(crate) fn writer_even_if_moved(options: &QueueOptions, mode: OpenMode) -> Result<Connection, OpenError> {
     if rusqlite::version_number() < 3_051_003 {
         return Err(OpenError::OldSqlite { found: rusqlite::version() });
     }

@@ -3,6 +3,7 @@
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, Statement};
 
+use super::moved;
 use crate::OpenMode;
 use crate::sqlite::TableName;
 use crate::sqlite::db::open;
@@ -28,10 +29,22 @@ pub(crate) struct Export {
 impl Export {
     /// Opens an existing queue and migrates its tables. Then takes the write lock, so that no other connection can
     /// change the file. This function blocks.
-    pub(crate) fn begin(options: &QueueOptions) -> Result<Self> {
-        let connection = open::writer(options, OpenMode::Existing)?;
+    ///
+    /// A queue that is marked as moved can only be moved to the same `destination`, in case that move has failed.
+    pub(crate) fn begin(options: &QueueOptions, destination: &str) -> Result<Self> {
+        let connection = open::writer_even_if_moved(options, OpenMode::Existing)?;
         connection.execute_batch("BEGIN IMMEDIATE")?;
-        Ok(Self { connection, table: options.table.clone() })
+        let table = options.table.clone();
+        match moved::destination(&connection, &table)? {
+            Some(other) if other != destination => Err(OpenError::Moved { table, destination: other }),
+            _ => Ok(Self { connection, table }),
+        }
+    }
+
+    /// Marks the queue as moved to `destination`, and releases the lock.
+    pub(crate) fn finish(self, destination: &str) -> Result<()> {
+        moved::mark(&self.connection, &self.table, destination)?;
+        Ok(self.connection.execute_batch("COMMIT")?)
     }
 
     /// Returns the number of rows in `table`. Name the table as if the queue were called `jobs`.

@@ -7,6 +7,7 @@ pub(crate) mod export;
 pub(crate) mod file_change;
 pub(crate) mod import;
 pub(crate) mod integrity;
+pub(crate) mod moved;
 pub(crate) mod owner;
 pub(crate) mod room;
 pub(crate) mod wal;

@@ -69,7 +69,7 @@ impl WalSize {
     }
 
     /// Returns whether the whole log is checkpointed.
-    const fn is_complete(self) -> bool {
+    pub(crate) const fn is_complete(self) -> bool {
         self.left() == 0
     }
 

@@ -81,6 +81,20 @@ CREATE TRIGGER "jobs__check_schedule_update" AFTER UPDATE OF name, type, payload
   WHERE instr(new.name || new.type || ifnull(new.cron, '') || new.zone, char(0));
 END;
 
+ALTER TABLE "jobs__schedules" ADD COLUMN deployed_with TEXT;
+
+-- A schedule belongs to the project of its type if a release has changed both, and only releases have changed it since.
+WITH releases AS (SELECT released_at, number, contents FROM "jobs__releases" WHERE json_valid(contents)),
+changes AS (SELECT releases.*, value AS change FROM releases, json_each(contents, '$.schedules'))
+UPDATE "jobs__schedules" AS schedule SET deployed_with = schedule.type
+WHERE source = 'sql'
+AND EXISTS (
+  SELECT 1 FROM changes, json_each(contents, '$.types') AS deployed
+  WHERE change ->> 'name' = schedule.name AND deployed.value ->> 'name' = schedule.type)
+AND (schedule.type, payload, cron, every_ms) IS (
+  SELECT change ->> '$.after.job_type', change ->> '$.after.payload', change ->> '$.after.cron', change ->> '$.after.every_ms'
+  FROM changes WHERE change ->> 'name' = schedule.name ORDER BY released_at DESC, number DESC LIMIT 1);
+
 -- The triggers above replace the JSON functions in the checks. Editing the definitions is safe, because the checks only
 -- become weaker, and don't change how rows are stored. Their layout depends on the version that created the queue.
 UPDATE sqlite_schema SET sql = replace(sql, 'json_valid(payload) AND instr(payload, char(0)) = 0', 'printf(''%s'', payload) = payload')

@@ -40,7 +40,7 @@ CREATE TABLE "jobs" (
   started_at INTEGER,
   completed_at INTEGER,
   result TEXT,
-  -- The error of the latest failed attempt, or why jobq cancelled the job. NULL once it has completed.
+  -- The error of the latest failed attempt, or why jobq cancelled the job. NULL once it has a result.
   error TEXT,
   created_at INTEGER NOT NULL DEFAULT (CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER)),
   unique_key TEXT CONSTRAINT "unique_key must have 1 to 1024 bytes without NUL, or be NULL"
@@ -461,7 +461,7 @@ CREATE TABLE "jobs__holds" (
 
 CREATE INDEX "jobs__hold_end" ON "jobs__holds" (held_until);
 
--- Applications may add, change and delete schedules. jobq writes the configured ones (source toml) and the last four columns.
+-- Applications may add, change and delete schedules. jobq writes the configured ones (source toml) and the last five columns.
 CREATE TABLE "jobs__schedules" (
   name      TEXT PRIMARY KEY
             CONSTRAINT "name must have 1 to 64 of the characters A-Z a-z 0-9 _ . -"
@@ -489,6 +489,7 @@ CREATE TABLE "jobs__schedules" (
   last_at   INTEGER,                                  -- the latest slot that has passed
   paused_at INTEGER,
   error     TEXT,                                     -- why it enqueues nothing
+  deployed_with TEXT,                                 -- a job type of the project that deployed it; NULL: none did
   CONSTRAINT "either cron or every_ms must be set" CHECK ((cron IS NULL) <> (every_ms IS NULL))
 ) STRICT, WITHOUT ROWID;
 

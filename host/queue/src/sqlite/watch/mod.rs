@@ -49,7 +49,8 @@ struct WaitRequest {
 }
 
 impl ChangeWatcher {
-    pub(super) fn start(files: Arc<DbFiles>) -> io::Result<Self> {
+    /// `on_commit` is called after each poll that has noticed a commit.
+    pub(super) fn start(files: Arc<DbFiles>, on_commit: impl Fn() + Send + 'static) -> io::Result<Self> {
         let (inbox, inbox_end) = mpsc::channel();
         let events = inbox.clone();
         let log_watch = LogWatch::start(files.log(), move |event| _ = events.send(Message::Written(event)));
@@ -63,6 +64,7 @@ impl ChangeWatcher {
             waiting: Vec::new(),
             newest: ChangeCursor::default(),
             last_error: None,
+            on_commit: Box::new(on_commit),
         };
         let thread = thread::Builder::new().name("jobq-watch".to_owned()).spawn(move || watcher.run())?;
         Ok(Self { inbox, thread: Mutex::new(Some(thread)) })
@@ -118,6 +120,7 @@ struct WatchLoop {
     /// The last change noticed.
     newest: ChangeCursor,
     last_error: Option<PersistentError>,
+    on_commit: Box<dyn Fn() + Send>,
 }
 
 /// The error of the latest poll, which is kept so that repetitions aren't logged.
@@ -192,6 +195,7 @@ impl WatchLoop {
                 if changed {
                     self.newest = self.newest.next();
                     self.reply(&Ok(self.newest));
+                    (self.on_commit)();
                 }
             }
             Err(error) if error.is_fatal() => self.reply(&Err(error)),

@@ -29,6 +29,13 @@ const LAST_SEQ: &str = r#"SELECT max(
 /// transaction.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(10);
 
+/// How much of the log must be waiting for a checkpoint to run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Threshold {
+    Worthwhile,
+    AnyPage,
+}
+
 /// The state of the housekeeping, which the writer keeps between batches.
 pub(crate) struct Maintenance<'c> {
     files: &'c DbFiles,
@@ -65,13 +72,29 @@ impl<'c> Maintenance<'c> {
             return;
         }
         self.measured.set(Some(now));
-        if self.files.check().is_err() {
-            return;
+        self.maintain(session, now, Threshold::Worthwhile);
+    }
+
+    /// Like [`run`](Self::run), but checkpoints the log however small it is. Returns `false` if a reader has kept some
+    /// of it from reaching the database.
+    pub(crate) fn flush(&self, session: &Session<'_>) -> bool {
+        if session.connection().is_readonly(MAIN_DB) != Ok(false) {
+            return true;
         }
-        if let Err(error) = self.check_and_checkpoint(session, now) {
+        !self.maintain(session, Instant::now(), Threshold::AnyPage) || self.size.get().is_none_or(WalSize::is_complete)
+    }
+
+    /// Returns `false` after an error.
+    fn maintain(&self, session: &Session<'_>, now: Instant, threshold: Threshold) -> bool {
+        if self.files.check().is_err() {
+            return false;
+        }
+        if let Err(error) = self.check_and_checkpoint(session, now, threshold) {
             let error = self.files.record_error(error.into());
             tracing::warn!("cannot checkpoint the write-ahead log: {error}");
+            return false;
         }
+        true
     }
 
     /// Checkpoints the log, however small it is, so that the next transaction reuses its space instead of extending it.
@@ -88,14 +111,14 @@ impl<'c> Maintenance<'c> {
         }
     }
 
-    fn check_and_checkpoint(&self, session: &Session<'_>, now: Instant) -> Result<()> {
+    fn check_and_checkpoint(&self, session: &Session<'_>, now: Instant, threshold: Threshold) -> Result<()> {
         self.check_file(session, now)?;
         self.check_last_seq(session)?;
         if self.files.check().is_err() {
             // A checkpoint would mix the log into whatever is in the file now.
             return Ok(());
         }
-        self.checkpoint(session, now)
+        self.checkpoint(session, now, threshold)
     }
 
     /// Detects that an older copy has replaced the database's content, by the jobs that it lacks. This works even if
@@ -111,10 +134,16 @@ impl<'c> Maintenance<'c> {
         Ok(())
     }
 
-    fn checkpoint(&self, session: &Session<'_>, now: Instant) -> Result<()> {
+    fn checkpoint(&self, session: &Session<'_>, now: Instant, threshold: Threshold) -> Result<()> {
         let size = session.first(Sql(MEASURE), [], WalSize::read)?;
         let before = self.size.replace(size);
-        match size.map(|size| size.advice(before)) {
+        let advice = |size: WalSize| match size.advice(before) {
+            CheckpointAdvice::Wait if threshold == Threshold::AnyPage && !size.is_complete() => {
+                CheckpointAdvice::Checkpoint
+            }
+            advice => advice,
+        };
+        match size.map(advice) {
             None | Some(CheckpointAdvice::Wait) => Ok(()),
             Some(CheckpointAdvice::Delegate) => {
                 self.checkpointer.submit(CheckpointTask::Checkpoint);

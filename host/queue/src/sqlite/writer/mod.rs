@@ -6,11 +6,12 @@
 
 pub(crate) mod batch;
 pub(crate) mod checkpoint;
+mod flush;
 pub(crate) mod maintenance;
 pub(crate) mod pacer;
 
 use std::cell::{Cell, RefCell};
-use std::sync::mpsc::{self, Receiver, Sender};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
 use std::time::Instant;
@@ -26,6 +27,7 @@ use self::batch::{
     each_on_a_savepoint,
 };
 use self::checkpoint::Checkpointer;
+use self::flush::FlushTimer;
 use self::maintenance::Maintenance;
 use self::pacer::Pacer;
 use super::db::deletions::Deletions;
@@ -62,6 +64,7 @@ struct Shared {
     long_poll: Mutex<Option<LongPoll>>,
     times: Mutex<WriteTimes>,
     failures: Mutex<WriteFailures>,
+    flush: FlushTimer,
 }
 
 impl Shared {
@@ -80,6 +83,8 @@ struct WriteFailures {
 
 enum Message {
     Do(Box<dyn AnyCommand>),
+    /// The [`FlushTimer`] has been started.
+    Wake,
     Close,
 }
 
@@ -101,6 +106,18 @@ impl WriterThread {
 
     pub(super) fn checkpointer(&self) -> Arc<Checkpointer> {
         self.checkpointer.clone()
+    }
+
+    /// Returns a function to call after any connection has committed, so that the commit soon reaches the database file.
+    pub(super) fn on_commit(&self) -> impl Fn() + Send + use<> {
+        let inbox = self.inbox.clone();
+        let shared = self.shared.clone();
+        move || {
+            if shared.flush.start(Instant::now()) {
+                // Fails if the thread has already ended.
+                _ = inbox.send(Message::Wake);
+            }
+        }
     }
 
     /// Empties the write-ahead log, which may still contain deleted data.
@@ -265,7 +282,7 @@ impl<'c> WriterLoop<'c> {
 
     fn run(&self) {
         while !self.is_closing.get()
-            && let Ok(message) = self.inbox.recv()
+            && let Some(message) = self.next_message()
         {
             let mut batch = Batch::new();
             self.gather(&mut batch, Some(message));
@@ -286,6 +303,25 @@ impl<'c> WriterLoop<'c> {
         }
     }
 
+    /// Waits for a message, and meanwhile checkpoints the log whenever the timer says so.
+    fn next_message(&self) -> Option<Message> {
+        let timer = &self.shared.flush;
+        while let Some(remaining) = timer.remaining(Instant::now()) {
+            if remaining.is_zero() {
+                timer.stop();
+                if !self.maintenance.flush(&self.session) {
+                    timer.start(Instant::now());
+                }
+                continue;
+            }
+            match self.inbox.recv_timeout(remaining) {
+                Err(RecvTimeoutError::Timeout) => {}
+                received => return received.ok(),
+            }
+        }
+        self.inbox.recv().ok()
+    }
+
     fn is_room_scarce(&self) -> bool {
         !room::is_plenty(&self.sizes.borrow()) && room::is_scarce(&self.files.sizes())
     }
@@ -302,24 +338,21 @@ impl<'c> WriterLoop<'c> {
 
     /// Adds `next` and the other waiting commands to the batch, and sorts it into the order in which they run.
     fn gather(&self, batch: &mut Batch, mut next: Option<Message>) {
-        while let Some(Message::Do(command)) = next {
-            if !command.is_abandoned() {
-                batch.push(command);
+        while let Some(message) = next {
+            match message {
+                Message::Do(command) if !command.is_abandoned() => batch.push(command),
+                Message::Do(_) | Message::Wake => {}
+                Message::Close => self.is_closing.set(true),
             }
-            if batch.len() >= MAX_BATCH {
-                next = None;
-                break;
-            }
-            next = self.inbox.try_recv().ok();
+            let has_room = batch.len() < MAX_BATCH && !self.is_closing.get();
+            next = if has_room { self.inbox.try_recv().ok() } else { None };
         }
+
         let adds_jobs = batch.iter().any(|command| command.order() == BatchOrder::Enqueue);
         if adds_jobs && let Some(long_poll) = self.long_poll() {
             batch.push(long_poll);
         }
         batch.sort_by_key(|command| command.order());
-        if matches!(next, Some(Message::Close)) {
-            self.is_closing.set(true);
-        }
     }
 
     /// Takes the waiting long poll, if there is one, and turns it into a claim command.

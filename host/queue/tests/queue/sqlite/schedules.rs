@@ -32,7 +32,15 @@ async fn a_row_needs_a_name_a_type_and_its_times() {
         jitter_ms: 0,
     };
     let name = spec.name.clone();
-    let row = Schedule { spec, is_from_settings: false, next_at: None, last_at: None, paused_at: None, error: None };
+    let row = Schedule {
+        spec,
+        is_from_settings: false,
+        deployed_with: None,
+        next_at: None,
+        last_at: None,
+        paused_at: None,
+        error: None,
+    };
     assert_eq!(schedules(&*store).await, [row]);
     store.set_schedules(vec![], vec![name]).await.unwrap();
     assert_eq!(schedules(&*store).await.len(), 1, "the settings leave it alone");

@@ -365,3 +365,43 @@ async fn children_that_are_not_awaited_are_cancelled_only_on_request() {
         assert_eq!(queue.job(&grandchild[0]).await.status, expected);
     }
 }
+
+#[test]
+async fn a_withheld_result_commits_its_follow_ups_and_cannot_be_awaited() {
+    let queue = Queue::fresh();
+    let parent = queue.running().await;
+    let ids = spawn(&queue, &parent, vec![job("child")]).await;
+    let [child] = claim_children(&queue).await.try_into().unwrap();
+    let follow_up = job("next");
+    let next = follow_up.id.clone();
+    queue.store.complete_without_result(receipt(&child), "it has a secret".into(), vec![follow_up]).await.unwrap();
+
+    let stored = queue.job(&child.id).await;
+    assert_eq!((stored.status, stored.result, stored.error), (Status::Completed, None, Some("it has a secret".into())));
+    assert_eq!(queue.job(&next).await.enqueued_by, Some(child.id));
+    assert!(refusal(wait(&queue, &parent, &ids).await).ends_with("has completed, but it has a secret"));
+}
+
+#[test]
+async fn follow_ups_inherit_the_tags_that_they_have_room_for() {
+    let tagged = |name: &str, tags: &[(String, &str)]| {
+        let mut new = job(name);
+        tags.iter().for_each(|(name, value)| new.tags.set(name, value).unwrap());
+        new
+    };
+    let queue = Queue::fresh();
+    let own = [("customer".to_owned(), "7"), ("region".to_owned(), "eu"), ("jobq.schedule".to_owned(), "daily")];
+    queue.add(tagged("creator", &own)).await;
+    let [creator] = queue.store.claim(claim("creator", 1)).await.unwrap().jobs.try_into().unwrap();
+    let full: Vec<_> = (0..32).map(|number| (format!("t{number}"), "x")).collect();
+    let in_step = vec![tagged("child", &[("region".to_owned(), "us")]), tagged("child", &full)];
+    let mut ids = spawn(&queue, &creator, in_step).await;
+    let last = job("child");
+    ids.push(last.id.clone());
+    queue.store.complete(receipt(&creator), "null".into(), vec![last]).await.unwrap();
+
+    let tags = async |index: usize| queue.job(&ids[index]).await.tags;
+    assert_eq!(tags(0).await.to_json().unwrap(), r#"{"customer":"7","region":"us"}"#);
+    assert_eq!(tags(1).await.iter().count(), 32);
+    assert_eq!(tags(2).await.to_json().unwrap(), r#"{"customer":"7","region":"eu"}"#);
+}

@@ -27,6 +27,9 @@ fn with_schedule(mut release: NewRelease, before: Option<ScheduleSpec>, new: New
         name: new.spec.name.clone(),
         before,
         after: Some(new.spec.clone()),
+        deployed_with_before: None,
+        deployed_with_after: Some(new.spec.job_type.clone()),
+        is_paused: false,
     });
     release.schedules.push(new);
     release

@@ -185,6 +185,11 @@ impl FileGate {
         opened.flatten().map_err(|error| file.unavailable(error))
     }
 
+    /// Returns where the attempt's `/tmp` is on the host, if it has been created.
+    pub(super) fn tmp_path(&self) -> Option<&Path> {
+        self.tmp.as_ref().map(|tmp| tmp.path.as_path())
+    }
+
     /// Starts removing the attempt's `/tmp`, if it was created.
     pub(crate) fn remove_tmp(&mut self) -> Option<JoinHandle<()>> {
         let tmp = self.tmp.take()?;

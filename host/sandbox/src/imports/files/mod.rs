@@ -5,6 +5,7 @@ pub(crate) mod descriptor;
 pub(crate) mod gate;
 pub(super) mod listing;
 mod lookup;
+pub(crate) mod modes;
 pub(crate) mod open_dir;
 pub(crate) mod path;
 mod position;

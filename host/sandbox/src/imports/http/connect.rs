@@ -5,7 +5,6 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_rustls::client::TlsStream;
@@ -14,8 +13,9 @@ use super::connection::Opened;
 use super::errors::{Failure, SendError};
 use super::policy::HttpPolicy;
 use super::proxy;
+use crate::grants::SocketBuffers;
 use crate::grants::origin::{Host, HttpProxy, Origin, Scheme};
-use crate::imports::network::{HTTP2, Network, OWN_ADDRESS, Protocol, TlsFailure, interleaved};
+use crate::imports::network::{HTTP2, Network, OWN_ADDRESS, Protocol, TcpStream, TlsFailure, interleaved};
 
 /// How long one address is tried before the next one is tried in parallel.
 const STAGGER: Duration = Duration::from_millis(250);
@@ -49,11 +49,11 @@ async fn direct(
     end: Instant,
 ) -> Result<(TcpStream, Option<IpAddr>), SendError> {
     if let Some(addresses) = origin.host.fixed_addresses() {
-        return Ok((open(&addresses, origin.port, origin, network, end).await?, None));
+        return Ok((open(&addresses, origin.port, origin, policy, network, end).await?, None));
     }
     let found = permitted(&origin.host.to_string(), origin, policy, network, end).await?;
     check_not_own_api(origin, &found, policy, network)?;
-    let tcp = open(&found, origin.port, origin, network, end).await?;
+    let tcp = open(&found, origin.port, origin, policy, network, end).await?;
     let address = tcp.peer_addr().ok().map(|peer| peer.ip());
     Ok((tcp, address))
 }
@@ -83,7 +83,7 @@ async fn to_proxy(
         Host::Address(address) => vec![*address],
         Host::Name(name) => interleaved(resolved(name, policy, network, end).await?),
     };
-    let mut tcp = open(&addresses, proxy.0.port, &target, network, end).await?;
+    let mut tcp = open(&addresses, proxy.0.port, &target, policy, network, end).await?;
     if origin.scheme == Scheme::Https {
         let tunnelled = timeout_at(end, proxy::tunnel(&mut tcp, proxy, origin)).await;
         tunnelled.map_err(|_| SendError::connect_timeout(&target))??;
@@ -95,10 +95,11 @@ async fn open(
     addresses: &[IpAddr],
     port: u16,
     target: impl Display,
+    policy: &HttpPolicy,
     network: &Network,
     end: Instant,
 ) -> Result<TcpStream, SendError> {
-    let connecting = timeout_at(end, connect_to_any(addresses, port, network));
+    let connecting = timeout_at(end, connect_to_any(addresses, port, policy.buffers, network));
     let tcp = connecting.await.map_err(|_| SendError::connect_timeout(&target))?;
     tcp.map_err(|error| SendError::connect(&target, &error))
 }
@@ -133,14 +134,19 @@ async fn permitted(
 
 /// Tries `addresses` in order, [`STAGGER`] apart, and returns the first connection that succeeds. The other tries are
 /// aborted.
-async fn connect_to_any(addresses: &[IpAddr], port: u16, network: &Network) -> io::Result<TcpStream> {
+async fn connect_to_any(
+    addresses: &[IpAddr],
+    port: u16,
+    buffers: SocketBuffers,
+    network: &Network,
+) -> io::Result<TcpStream> {
     let mut waiting = addresses.iter();
     let mut tries = JoinSet::new();
     let mut last = io::Error::from(io::ErrorKind::NotFound);
     loop {
         let next = waiting.next();
         if let Some(address) = next {
-            tries.spawn(network.connect(SocketAddr::new(*address, port)));
+            tries.spawn(network.connect(SocketAddr::new(*address, port), buffers));
         }
         let tried = tokio::select! {
             biased;

@@ -149,7 +149,7 @@ impl HttpGate {
     /// Returns the estimated bytes of host memory that the open requests and their responses use.
     pub(crate) fn held_bytes(&self) -> usize {
         let response_bodies = Arc::strong_count(&self.response_bodies) - 1;
-        self.open_requests() * OPEN_REQUEST + response_bodies * CHUNK
+        self.open_requests() * (OPEN_REQUEST + self.policy.buffers.charge()) + response_bodies * CHUNK
     }
 
     /// A server can respond with 2xx before it has received the whole request body. Returns a future that waits until

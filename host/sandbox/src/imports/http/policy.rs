@@ -9,10 +9,10 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::errors::{Failure, SendError};
-use crate::grants::Grants;
 use crate::grants::address::reserved;
 use crate::grants::header::SecretHeader;
 use crate::grants::origin::{Host, HttpGrant, Origin, PrivateHost};
+use crate::grants::{Grants, SocketBuffers};
 use crate::imports::open_connections::OpenConnections;
 use crate::output::Output;
 use crate::output::denials::{private_address, table_of};
@@ -29,6 +29,7 @@ pub(super) struct HttpPolicy {
     pub(super) headers: Vec<SecretHeader>,
     /// The maximum size of a response body, in bytes.
     pub(super) max_response: usize,
+    pub(super) buffers: SocketBuffers,
     /// The attempt's deadline, before any pause of its clock.
     original_deadline: Instant,
     output: Arc<Output>,
@@ -59,6 +60,7 @@ impl HttpPolicy {
             ceiling: grants.http_ceiling.clone(),
             private_hosts: grants.private_hosts.clone(),
             restored_by: grants.restored_by,
+            buffers: grants.socket_buffers,
             headers,
             max_response,
             original_deadline: deadline,

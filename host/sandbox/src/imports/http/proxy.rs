@@ -2,10 +2,10 @@
 //! URL.
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 
 use super::errors::{Failure, SendError};
 use crate::grants::origin::{HttpProxy, Origin};
+use crate::imports::network::TcpStream;
 
 /// The maximum size in bytes of the response to CONNECT.
 const MAX_HEAD: usize = 8 << 10;

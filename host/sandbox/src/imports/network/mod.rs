@@ -4,6 +4,7 @@
 
 mod connector;
 mod resolve;
+mod stream;
 mod tls;
 mod trusted_roots;
 
@@ -12,7 +13,6 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use tokio::net::TcpStream;
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
 use tokio_rustls::client::TlsStream;
@@ -22,10 +22,12 @@ use self::connector::SystemConnector;
 use self::resolve::Lookups;
 pub(super) use self::resolve::interleaved;
 pub use self::resolve::{Resolver, SystemResolver};
+pub(super) use self::stream::TcpStream;
 use self::tls::{Authorities, TlsConfigs};
 pub(super) use self::tls::{HTTP2, Protocol, TlsFailure};
 pub(super) use self::trusted_roots::TrustedRoots;
 use super::http::pool::Pool;
+use crate::grants::SocketBuffers;
 use crate::grants::address::reaches;
 use crate::grants::origin::{Host, HttpProxy};
 
@@ -91,13 +93,13 @@ impl Network {
     }
 
     /// Connects to `address`, which the caller has checked against the grants.
-    pub(super) fn connect(&self, address: SocketAddr) -> impl Future<Output = io::Result<TcpStream>> + use<> {
+    pub(super) fn connect(
+        &self,
+        address: SocketAddr,
+        buffers: SocketBuffers,
+    ) -> impl Future<Output = io::Result<TcpStream>> + use<> {
         let connector = Arc::clone(&self.options.connector);
-        async move {
-            let tcp = connector.connect(address).await?;
-            _ = tcp.set_nodelay(true);
-            Ok(tcp)
-        }
+        async move { TcpStream::new(connector.connect(address).await?, buffers) }
     }
 
     /// Returns whether `address` leads to jobq's own API and the API requires no token.

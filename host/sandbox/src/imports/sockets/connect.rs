@@ -25,7 +25,8 @@ pub(super) async fn connect(
     open: OpenConnection,
 ) -> Result<Connection, ErrorCode> {
     let end = Instant::now() + TIMEOUT;
-    let tcp = timeout_at(end, shared.network.connect(address)).await.map_err(|_| ErrorCode::Timeout)??;
+    let tcp =
+        timeout_at(end, shared.network.connect(address, shared.buffers)).await.map_err(|_| ErrorCode::Timeout)??;
     if !peer.tls {
         return Ok(Connection::new(Transport::Plain(tcp), peer, shared, open));
     }

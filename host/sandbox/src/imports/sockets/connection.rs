@@ -14,7 +14,6 @@ use async_trait::async_trait;
 use bytes::{Buf, Bytes};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::io::ReadBuf;
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::client::TlsStream;
 use wasmtime_wasi::p2::{InputStream, OutputStream, Pollable, StreamError, StreamResult};
@@ -22,7 +21,7 @@ use wasmtime_wasi::p2::{InputStream, OutputStream, Pollable, StreamError, Stream
 use super::gate::Shared;
 use super::transport::Transport;
 use crate::grants::tcp::TcpGrant;
-use crate::imports::network::TlsFailure;
+use crate::imports::network::{TcpStream, TlsFailure};
 use crate::imports::open_connections::OpenConnection;
 use crate::waiters::{Waiter, Waiters};
 
@@ -94,7 +93,7 @@ impl Connection {
         }
     }
 
-    pub(super) fn tcp(&self) -> io::Result<&TcpStream> {
+    pub(super) fn tcp(&self) -> io::Result<&tokio::net::TcpStream> {
         self.transport.tcp()
     }
 

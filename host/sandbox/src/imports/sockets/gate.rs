@@ -9,8 +9,8 @@ use parking_lot::Mutex;
 use wasmtime_wasi::p2::bindings::sockets::network::ErrorCode;
 
 use super::policy::TcpPolicy;
-use crate::grants::Grants;
 use crate::grants::tcp::TcpGrant;
+use crate::grants::{Grants, SocketBuffers};
 use crate::imports::network::{Network, OWN_ADDRESS};
 use crate::imports::open_connections::{OpenConnection, OpenConnections};
 use crate::limits::Limits;
@@ -36,6 +36,7 @@ pub(crate) struct SocketGate {
 /// The state that an instance's connections and lookups share while they run.
 pub(super) struct Shared {
     pub(super) network: Arc<Network>,
+    pub(super) buffers: SocketBuffers,
     warnings: Mutex<Arc<Warnings>>,
     max_transfer: usize,
     transferred: AtomicUsize,
@@ -53,6 +54,7 @@ impl SocketGate {
     ) -> Self {
         let shared = Shared {
             network,
+            buffers: grants.socket_buffers,
             warnings: Mutex::new(Arc::new(Warnings::new(output))),
             max_transfer: limits.max_transfer,
             transferred: AtomicUsize::new(0),
@@ -81,7 +83,7 @@ impl SocketGate {
 
     /// Returns the estimated bytes of host memory that the open connections use, besides their streams.
     pub(crate) fn held_bytes(&self) -> usize {
-        self.shared.roots_bytes.load(Ordering::Relaxed)
+        self.shared.roots_bytes.load(Ordering::Relaxed) + self.open.count() * self.shared.buffers.charge()
     }
 
     /// Returns whether at most half of `MAX_OPEN` connections are open, so that the next attempt can open the rest.

@@ -4,8 +4,9 @@ use std::io::{self, ErrorKind};
 use std::pin::Pin;
 
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
+
+use crate::imports::network::TcpStream;
 
 /// A TCP connection, or TLS over one.
 pub(super) enum Transport {
@@ -37,7 +38,7 @@ impl Transport {
     }
 
     /// Returns the underlying socket, for its addresses and options.
-    pub(super) fn tcp(&self) -> io::Result<&TcpStream> {
+    pub(super) fn tcp(&self) -> io::Result<&tokio::net::TcpStream> {
         match self {
             Self::Plain(tcp) => Ok(tcp),
             Self::Tls(tls) => Ok(tls.get_ref().0),

@@ -7,7 +7,6 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 use tokio_rustls::client::TlsStream;
 use wasmtime_wasi::p2::Pollable as _;
@@ -20,7 +19,7 @@ use super::transport::Transport;
 use crate::bindings::jobq::handler::tls::{self, Options, TlsError};
 use crate::grants::origin::Host;
 use crate::grants::tcp::TcpGrant;
-use crate::imports::network::{Protocol, TlsFailure, TrustedRoots};
+use crate::imports::network::{Protocol, TcpStream, TlsFailure, TrustedRoots};
 
 impl tls::Host for crate::attempt::state::Host {
     async fn start(&mut self, ends: tls::Connection, options: Options) -> wasmtime::Result<Result<(), TlsError>> {

@@ -119,7 +119,7 @@ async fn an_async_instance_is_never_reused() {
 }
 
 #[test]
-async fn a_secret_is_redacted_from_bytes_and_from_the_error_about_a_payload() {
+async fn a_secret_is_found_in_bytes_and_redacted_from_the_error_about_a_payload() {
     let outcome = async |ty: &str, value: &str| {
         let mut run = Echo::returning("", ty).run(value);
         run.grants.secrets = [("KEY".to_owned(), Secret::new("a-long-secret"))].into_iter().collect();
@@ -129,7 +129,7 @@ async fn a_secret_is_redacted_from_bytes_and_from_the_error_about_a_payload() {
         |bytes: &[u8]| format!(r#""{}""#, base64::Engine::encode(&base64::engine::general_purpose::STANDARD, bytes));
     assert_eq!(
         outcome("list<u8>", &base64(b"\xffa-long-secret\xfe")).await,
-        completed(&base64(b"\xff[secret KEY]\xfe"))
+        GuestOutcome::with_secret_in_result("KEY")
     );
     let error = outcome("list<u16>", r#""a-long-secret""#).await;
     assert_matches!(&error, GuestOutcome::Fatal(text) if text.contains("[secret KEY]"));

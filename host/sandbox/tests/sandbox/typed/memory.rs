@@ -135,8 +135,9 @@ async fn the_largest_default_payload_of_bytes_comes_back_within_the_default_limi
     assert_matches!(run.memory(peak - MIB).alone().await.outcome, GuestOutcome::OutOfMemory(_));
 }
 
-/// Returns a function whose result is `len` characters of Latin-1, and which then grows by `pages`.
+/// Returns a function whose result is `len` characters of Latin-1, and whose clean-up traps if it can grow by `pages`.
 fn latin1(len: usize, pages: usize) -> Plugin {
+    let traps = u8::from(pages > 0);
     let text = format!(
         r#"(component
             (core module $m
@@ -146,7 +147,9 @@ fn latin1(len: usize, pages: usize) -> Plugin {
                     (i32.store (i32.const 0) (i32.const 8))
                     (i32.store (i32.const 4) (i32.const {len}))
                     (i32.const 0))
-                (func (export "after") (param i32) (drop (memory.grow (i32.const {pages})))))
+                (func (export "after") (param i32)
+                    (if (i32.and (i32.const {traps}) (i32.ne (memory.grow (i32.const {pages})) (i32.const -1)))
+                        (then unreachable))))
             (core instance $i (instantiate $m))
             (func (export "f") (result string) (canon lift (core func $i "f")
                 (memory (core memory $i "memory")) (post-return (core func $i "after")) string-encoding=latin1+utf16)))"#
@@ -160,5 +163,30 @@ async fn a_string_counts_as_utf_8_and_a_guest_cannot_grow_into_its_room() {
     let is_out_of_memory = |outcome| matches!(outcome, GuestOutcome::OutOfMemory(_));
     assert!(is_out_of_memory(outcome(3 * MIB, 0, 5 * MIB).await));
     assert!(!is_out_of_memory(outcome(3 * MIB, 0, 16 * MIB).await));
-    assert!(is_out_of_memory(outcome(3 * MIB, 190, 16 * MIB).await));
+    assert_eq!(outcome(3 * MIB, 190, 16 * MIB).await, outcome(3 * MIB, 0, 16 * MIB).await);
+}
+
+#[test]
+async fn an_export_gets_all_of_its_memory_and_its_clean_up_none_whatever_its_arguments() {
+    let many = ["u8"; 17].join(", ");
+    let many_values = format!("[{}]", ["1"; 17].join(","));
+    for (ty, parameters, value) in [
+        ("string", "i32 i32", r#""""#),
+        ("string", "i32 i32", r#""é""#),
+        ("list<string>", "i32 i32", r#"["a", "", "b"]"#),
+        ("option<list<u8>>", "i32 i32 i32", r#""AAAA""#),
+        (&*format!("tuple<{many}>"), "i32", &*many_values),
+    ] {
+        let grows = |pages: usize| format!("(i32.ne (memory.grow (i32.const {pages})) (i32.const -1))");
+        // 64 MiB are 1,024 pages.
+        let fields = format!(
+            r#"(func (export "f") (param {parameters}) (result i32) {})
+               (func (export "cabi_post_f") (param i32) (if {} (then unreachable)))"#,
+            grows(700),
+            grows(280),
+        );
+        let plugin = plugin(&format!("world w {{ export f: func(value: {ty}) -> bool; }}"), &fields);
+        let report = Run::of(plugin, &format!(r#"{{"value": {value}}}"#)).memory(64 * MIB).alone().await;
+        assert_eq!(report.outcome, GuestOutcome::Completed("true".to_owned()), "{ty} {value}");
+    }
 }

@@ -137,6 +137,7 @@ impl World<'_> {
             AttemptEnd::Complete(result) => {
                 self.table.complete(receipt, result.clone(), Vec::new(), now).expect("no follow-up is refused")
             }
+            AttemptEnd::Withhold(_) => unreachable!("no simulated type has secrets"),
             AttemptEnd::Fail(failure) => self.table.fail(receipt, failure.clone(), now),
             AttemptEnd::Snooze(delay) => self.table.snooze(receipt, *delay, now),
             AttemptEnd::Continue(_) => self.table.continue_later(receipt, now),

@@ -32,6 +32,12 @@ impl Read for Connection<'_> {
 }
 
 /// The client writes each command, and the whole of a short message, at once.
+impl crate::connection::Transport for Connection<'_> {
+    fn start_tls(&mut self, _: &str) -> Result<(), String> {
+        Err("no TLS".to_owned())
+    }
+}
+
 impl Write for Connection<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let text = str::from_utf8(bytes).unwrap();
@@ -72,7 +78,8 @@ impl<'a> Server<'a> {
         let mail = Mail { from: "shop@example.com", recipients, text: b"T\r\n", primary: to.split(' ').count() };
         let open = || {
             let replies = VecDeque::from(*b"220 hello\r\n");
-            Session::open(Connection { server: self, named: 0, accepted: Vec::new(), replies }, None, mail.from)
+            let server = crate::smtp::Server { host: "mx.example", login: None, is_plaintext: true };
+            Session::open(Connection { server: self, named: 0, accepted: Vec::new(), replies }, &server, mail.from)
         };
         let handler = |(): (), ctx: &Context| deliver(&mail, open, ctx).map(|done| (done.recipients, done.refused));
         job.run(handler, "null")

@@ -14,3 +14,11 @@ func open(path string, flag int, perm uint32) (int, poll.SysFile, error) {
 	}
 	return fd, file, err
 }
+
+// chmod goes by the file's name, because the host can't change the mode of a descriptor. This can go when WASI has modes.
+func (f *File) chmod(mode FileMode) error {
+	if err := f.originalChmod(mode); err != nil {
+		return err
+	}
+	return chmod(f.name, mode)
+}
