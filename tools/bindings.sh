@@ -10,6 +10,8 @@ export CARGO_TARGET_DIR=${JOBQ_CI_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/jobq-ci
 
 generate() {
   CARGO_PROFILE_DEV_DEBUG=0 cargo run --locked --quiet --manifest-path tools/bindings/Cargo.toml -- wit "$1"
+  # Only the standard library's overlay calls this interface, and it can't import a package.
+  rm -r "$1/go/sdk/bindings/jobq_files_modes"
   need_venv go "$(<guest-sdk/go/tools.txt)"
   "$("$tools/bin/go" env GOROOT)/bin/gofmt" -w "$1"/go/sdk/bindings/{jobq_*,wasi_*,wit_exports}
   rm -rf "$1/rust/sdk/wit"

@@ -97,7 +97,7 @@ impl Daemon {
                 if let Some(settings) = project
                     && probe::is_other_queue(*address, *is_secure, settings).await?
                 {
-                    let reason = format!("it serves another queue than `{}`", settings.queue.database);
+                    let reason = format!("it serves another queue, not `{}`", settings.queue.database);
                     return Ok((StatusCode::SERVICE_UNAVAILABLE, reason));
                 }
                 let response = probe::get(*address, *is_secure, "/readyz").await?;

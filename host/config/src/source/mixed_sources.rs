@@ -85,7 +85,7 @@ impl Variables {
 
 fn development_value(name: &str, file: &Path) -> String {
     format!(
-        "{name} has the value in `{}`, and that file's JOBQ_URL isn't this daemon's; name the file to deploy with \
+        "{name} has its value from `{}`, whose JOBQ_URL isn't this daemon's; choose a file with \
          `--env-file FILE`, or use only the environment with `--env-file=`",
         file.display()
     )

@@ -344,7 +344,7 @@ impl Reloader {
         problems.extend(plan::restarts(&self.started_with, &self.accepted));
         for job_type in &self.postponed {
             let message = format!(
-                "type `{job_type}` keeps its previous settings, but no removed grant, until its new plugin serves"
+                "type `{job_type}` keeps its previous settings until its new plugin serves; removed grants no longer apply"
             );
             problems.push(SettingsProblem { remedy: Remedy::Fix, job_type: Some(job_type.to_string()), message });
         }

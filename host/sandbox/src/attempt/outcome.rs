@@ -102,8 +102,8 @@ impl GuestOutcome {
     /// Returns the outcome of a handler whose result contains the secret `name`.
     pub fn with_secret_in_result(name: &str) -> Self {
         Self::Withheld(format!(
-            "the result is withheld, because it contains the secret {name}; leave that out of the result, or give the \
-             secret a value that no other text contains"
+            "the result is withheld, because it contains the secret {name}; remove it from the result or, if the \
+             match is accidental, use a more distinctive secret"
         ))
     }
 

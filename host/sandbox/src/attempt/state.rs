@@ -92,7 +92,7 @@ pub(crate) struct CopyLimit {
     /// Whether the guest has unknown imports. wasmtime copies their arguments as dynamic values before they trap, and
     /// such a call can't be distinguished from the others.
     pub(crate) has_unknown_imports: bool,
-    /// The calls of its allocator that precede a synchronous typed export, as far as they are still to come.
+    /// The allocator calls that remain before a synchronous typed export runs.
     pub(crate) allocations: Option<Allocations>,
 }
 

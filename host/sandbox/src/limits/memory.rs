@@ -51,7 +51,7 @@ pub(crate) struct Memory {
     in_host: usize,
     /// The part of `used` that the arguments of a typed export take in the host.
     arguments: usize,
-    /// The free bytes that a typed export's result may have taken, once that is possible.
+    /// The bytes reserved for a typed export's result, once it may have returned.
     reserved: Option<usize>,
     peak: usize,
     refused: Option<Refused>,
@@ -129,8 +129,8 @@ impl Memory {
         self.peak = self.peak.max(self.used);
     }
 
-    /// Keeps the guest from growing into one of `parts` equal parts of its free memory, unless this has been done, and
-    /// returns the bytes that a result may take. The guest's clean-up can always grow a little.
+    /// Reserves `1 / parts` of the free memory, unless some is already reserved, and returns the result's maximum size.
+    /// The guest's clean-up can always grow a little.
     pub(crate) fn reserve_for_result(&mut self, parts: usize) -> usize {
         *self.reserved.get_or_insert(self.limit.saturating_sub(self.used) / parts) + HOST_ALLOWANCE
     }

@@ -40,7 +40,7 @@ pub enum Report {
     Completed {
         /// The result, as JSON text.
         result: String,
-        /// The secret because of which the worker has withheld the result, if it has.
+        /// If the worker has withheld the result, the name of the secret in it.
         withheld_secret: Option<String>,
         /// The jobs to enqueue in the same transaction.
         follow_ups: Vec<NewJob>,

@@ -19,7 +19,7 @@ export class Secrets {
   }
 
   /**
-   * Returns the name of a secret that occurs in `text`, or of which a line does.
+   * Returns the name of a secret if `text` contains it or one of its lines.
    * @param {string} text
    */
   foundIn(text) {

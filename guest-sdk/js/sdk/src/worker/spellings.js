@@ -1,4 +1,4 @@
-// The ways in which a secret may be written. They are those of the sandbox, in host/sandbox/src/grants/secrets.rs.
+// The ways in which a secret may be written. They are those of the sandbox, in host/sandbox/src/grants/spellings.rs.
 
 import { unescape as percentDecode } from 'node:querystring'
 

@@ -16,7 +16,7 @@ class Secrets:
         return bool(self._to_redact)
 
     def found_in(self, text: str) -> str | None:
-        """Returns the name of a secret that occurs in `text`, or of which a line does."""
+        """Returns the name of a secret if `text` contains it or one of its lines."""
         return next((name for spelling, name in self._to_refuse if spelling in text), None)
 
     def whole_in(self, text: str) -> str | None:

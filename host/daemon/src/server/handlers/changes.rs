@@ -253,7 +253,7 @@ impl ChangeRequest<'_> {
         let other_states = if asked.states.is_empty() { change.operation().others } else { &[] };
         let filter = body.resolve(asked, change.operation())?;
         let selected = view.select(&filter).await?;
-        // The dry run that has returned `only` has counted them.
+        // With `only`, the preceding dry run has already counted the unselected jobs.
         let left = if body.only.is_none() { count_left(&view, &filter, other_states, &selected).await? } else { None };
         if self.is_dry_run {
             let hint = if selected.jobs.is_empty() { view.unknown_type(&filter, &app.settings()) } else { None };

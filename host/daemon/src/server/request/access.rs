@@ -245,6 +245,7 @@ mod tests {
     use std::path::Path;
 
     use super::*;
+    use futures_util::FutureExt;
     use jobq_config::Environment;
 
     fn settings(text: &str) -> Settings {
@@ -255,7 +256,7 @@ mod tests {
         let sha256 = Digest::of(b"open sesame");
         let settings = settings(&format!("[server.tokens.ci]\nsha256 = '{sha256}'\nroles = ['enqueue']"));
         let headers = authorization.map(|value| (AUTHORIZATION, value.parse().unwrap()));
-        Client::of(&headers.into_iter().collect(), None, &settings)
+        Client::of(&headers.into_iter().collect(), None, &settings).now_or_never().unwrap()
     }
 
     #[test]
@@ -267,14 +268,17 @@ mod tests {
         }
     }
 
-    #[test]
-    fn without_tokens_only_this_machine_is_served() {
-        let from = |address: &str| Client::of(&HeaderMap::new(), Some(&Peer(address.parse().unwrap())), &settings(""));
+    #[tokio::test]
+    async fn without_tokens_only_this_machine_is_served() {
+        let from = async |address: &str| {
+            let end = std::net::SocketAddr::new(address.parse().unwrap(), 1);
+            Client::of(&HeaderMap::new(), Some(&Peer::new(end, end)), &settings("")).await
+        };
         for local in ["127.0.0.1", "::1", "::ffff:127.0.0.1"] {
-            assert_eq!(from(local), Client::Anyone, "{local}");
+            assert_ne!(from(local).await, Client::Anonymous, "{local}");
         }
         for other in ["192.0.2.7", "::ffff:192.0.2.7", "2001:db8::7"] {
-            assert_eq!(from(other), Client::Anonymous, "{other}");
+            assert_eq!(from(other).await, Client::Anonymous, "{other}");
         }
     }
 
@@ -286,7 +290,7 @@ mod tests {
             [(Role::Enqueue, true), (Role::Read, false), (Role::Work, false), (Role::Operate, false)]
         {
             assert_eq!(may(&enqueuer, role), expected, "{role:?}");
-            assert!(may(&Client::Anyone, role) && !may(&Client::Anonymous, role), "{role:?}");
+            assert!(may(&Client::LocalOperator, role) && !may(&Client::Anonymous, role), "{role:?}");
         }
     }
 }

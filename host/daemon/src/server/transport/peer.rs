@@ -18,7 +18,7 @@ pub(crate) struct Peer {
 }
 
 impl Peer {
-    pub(super) fn new(address: SocketAddr, server: SocketAddr) -> Self {
+    pub(crate) fn new(address: SocketAddr, server: SocketAddr) -> Self {
         Self { address, server, is_trusted: Arc::default() }
     }
 

@@ -34,7 +34,7 @@ pub(super) enum Start {
     Handshake,
     /// Asks for TLS, and continues without it if the server declines.
     AskForTls,
-    /// Nothing.
+    /// Doesn't use TLS.
     Plaintext,
 }
 

@@ -20,6 +20,10 @@ pub(super) fn daemon(worker: &str) -> Daemon {
         busy: 3,
         paused_at: None,
         settings: SettingsReport {
+            retention: jobq_queue::Retention {
+                completed: Some(std::time::Duration::from_secs(60)),
+                ..Default::default()
+            },
             file: Some("/etc/jobq/jobq.toml".to_owned()),
             finished_reloads: 1,
             loaded_at_ms: 1_700_000_000_002,
