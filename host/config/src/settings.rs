@@ -279,7 +279,9 @@ impl Settings {
         for source in &self.secrets.clone() {
             // A worker has its own environment. If the daemon has a value too, it redacts that from the worker's reports.
             if self.resolve(source.job_type().as_str()).options.is_external {
-                if let (Ok(value), None) = (source.value(&self.variables), source.origin()) {
+                if source.origin().is_none()
+                    && let Ok(value) = source.value(&self.variables)
+                {
                     let of_type = variables.entry(source.job_type().clone()).or_default();
                     of_type.push((source.name().to_owned(), Secret::new(&value)));
                 }

@@ -32,14 +32,14 @@ fn the_first_job_after_a_reload_runs_the_new_file() {
 }
 
 #[test]
-fn a_reload_beside_a_broken_file_fails_and_keeps_the_grants_of_the_old_one() {
+fn a_reload_beside_a_broken_file_fails_and_keeps_the_settings_of_the_old_one() {
     let project = TestProject::new("[jobs.a]\nenv = { COLOUR = 'red' }\n");
     project.plugin("a", "env");
     let _daemon = project.daemon_without_auto_reload();
     assert!(result(&project).contains("red"));
 
     project.plugin_bytes("a", b"not a plugin");
-    project.configure("[jobs.a]\nenv = { SHADE = 'blue' }\n");
+    project.configure("[jobs.a]\nenv = { COLOUR = 'blue' }\n");
     let output = project.reload();
     let expected = format!("`a.wasm` is broken, so version {} keeps serving `a`: ", &guest_digest("env")[..12]);
     assert!(output.code == 5 && output.stdout.contains(&expected), "{output:?}");

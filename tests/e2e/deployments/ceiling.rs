@@ -43,11 +43,11 @@ fn a_setting_beyond_the_ceiling_is_refused_with_its_key_and_its_bound() {
         ("enqueue", json!(["*"]), "acme.*"),
         ("read_results", json!(["acme2.a"]), "acme.*"),
         ("dirs", json!([{ "guest": "/host" }]), "/host"),
-        ("secrets", json!({ "API_KEY": { "env": "JOBQ_SECRET_KEY" } }), "operator"),
+        ("secrets", json!({ "API_KEY": { "env": "JOBQ_SECRET_KEY" } }), "beside `settings`"),
         ("private_hosts", json!(["db.example.com"]), "db.example.com"),
-        ("plugin", json!("other.wasm"), "operator"),
-        ("priority", json!(100), "operator"),
-        ("max_types", json!(1000), "operator"),
+        ("plugin", json!("other.wasm"), "daemon's own"),
+        ("priority", json!(100), "when you enqueue"),
+        ("max_types", json!(1000), "daemon's own"),
     ] {
         let deployment = with(returning("1"), "settings", json!({ key: value }));
         served.try_deploy("acme.a", &deployment).refusal(403, "over_ceiling", &[&format!("settings.{key}"), bound]);

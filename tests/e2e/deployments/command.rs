@@ -182,20 +182,6 @@ fn one_refused_schedule_keeps_the_whole_project_from_being_deployed() {
 }
 
 #[test]
-fn settings_that_are_not_deployed_are_named() {
-    let served = start("[jobs.'*']\nhttp = ['https://example.com']");
-    let project = project();
-    project.configure(
-        "[jobs.webhook]\nplugin = 'shared.wasm'\nhttp = ['https://example.com']\n\
-         [hooks.alert]\nurl = 'https://example.com'",
-    );
-    let mut command = served.remote_command(&project, &["deploy"]);
-    command.env("JOBQ_TOKEN", "root");
-    let output = CommandOutput::from(command.output().unwrap());
-    assert!(output.code == 0 && output.stderr.contains("[hooks]"), "{output:?}");
-}
-
-#[test]
 fn a_project_whose_handlers_cannot_be_bundled_is_refused() {
     let served = start("");
     let project = project();

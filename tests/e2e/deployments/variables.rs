@@ -38,11 +38,11 @@ fn a_value_from_the_wrong_place_is_refused() {
         (vec![dot_env], &["plugins/acme.a.wasm"], &[], "--env-file"),
         (vec![dot_env], &[], exported, "--env-file"),
         (vec![(".env", "JOBQ_URL=http://127.0.0.1:1\nKEY=development-key\n")], &[], &[], "--env-file"),
-        (vec![(".env", "API=sandbox\n")], &[], &[("KEY", "production-key")], "API has the value in"),
+        (vec![(".env", "API=sandbox\n")], &[], &[("KEY", "production-key")], "API has its value from"),
         (vec![(".env", &own_url)], &[], exported, "KEY has one value in the environment"),
         (vec![production], named, exported, "KEY has one value in the environment"),
         (vec![("production.env", "A=production\nKEY=${A}-key\n")], named, &[("A", "development")], "A has one value"),
-        (vec![dot_env, ("production.env", "API=real\n")], named, exported, "KEY has the value in"),
+        (vec![dot_env, ("production.env", "API=real\n")], named, exported, "KEY has its value from"),
         (vec![("production.env", &ciphertext)], named, &[], "is encrypted"),
         (vec![("production.env", "KEY=ENC[AES256_GCM,data:AAAA,type:str]\n")], named, &[], "is encrypted"),
     ] {

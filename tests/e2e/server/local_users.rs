@@ -22,7 +22,7 @@ fn curl(served: &Served, path: &str, more: &[&str]) -> String {
     command
         .args(["-q", "--silent", "--noproxy", "*", "--write-out", " %{http_code}"])
         .args(more)
-        .arg(served.url() + path);
+        .arg(format!("http://{}{path}", served.address));
     let Ok(output) = command.current_dir("/").uid(NOBODY).gid(NOBODY).output() else { skip("curl isn't installed") };
     String::from_utf8(output.stdout).unwrap()
 }

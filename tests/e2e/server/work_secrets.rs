@@ -20,7 +20,7 @@ fn logs_progress_and_errors_are_redacted() {
     let lease = served.lease();
     let text = format!("{URL} refuses hunter2");
     for (action, body) in [
-        ("log", json!({ "lease": lease, "lines": [{ "message": text }] })),
+        ("log", json!({ "lease": lease, "lines": [{ "level": "info", "message": text }] })),
         ("progress", json!({ "lease": lease, "percent": 1, "message": text })),
         ("fail", json!({ "lease": lease, "error": text })),
     ] {

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use jobq_config::Database;
 use jobq_daemon::api::fleet::daemons;
-use jobq_queue::postgres::{ImportError, PostgresUrl};
-use jobq_queue::{Backend, OpenError, OpenMode, postgres, sqlite};
+use jobq_queue::postgres::PostgresUrl;
+use jobq_queue::{Backend, OpenError, OpenMode, postgres};
 
 use crate::args::parse;
 use crate::context::Context;
@@ -62,10 +62,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     });
     drop(line);
     let jobs = moved.map_err(|error| {
-        let code = match error {
-            ImportError::InUse | ImportError::Source(sqlite::OpenError::Moved { .. }) => Code::Conflict,
-            _ => Code::Unexpected,
-        };
+        let code = if error.is_conflict() { Code::Conflict } else { Code::Unexpected };
         Failure::new(code, error.to_string())
     })?;
 

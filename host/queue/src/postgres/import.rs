@@ -110,6 +110,13 @@ pub enum ImportError {
     },
 }
 
+impl ImportError {
+    /// Returns whether the state of either queue rules the move out.
+    pub const fn is_conflict(&self) -> bool {
+        matches!(self, Self::InUse | Self::Source(sqlite::OpenError::Moved { .. }))
+    }
+}
+
 impl From<Error> for ImportError {
     fn from(error: Error) -> Self {
         if error.is_forbidden() { Self::NotOwner(error.to_string()) } else { Self::Write(error.to_string()) }

@@ -4,7 +4,7 @@ pub(crate) mod address;
 pub(crate) mod header;
 pub(crate) mod origin;
 pub(crate) mod secrets;
-mod spellings;
+pub(crate) mod spellings;
 pub(crate) mod tcp;
 
 use std::collections::{BTreeMap, BTreeSet};

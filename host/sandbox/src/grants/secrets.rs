@@ -12,9 +12,6 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 
 use super::spellings::{Extent, Spelling, spellings_of};
 
-/// The minimum length of a secret, in bytes. Shorter values would match unrelated text and be redacted there.
-pub const MIN_SECRET_LEN: usize = 8;
-
 /// The maximum length of a secret, in bytes.
 pub const MAX_SECRET_LEN: usize = 8 << 10;
 

@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 use percent_encoding::percent_decode_str;
 
-use super::secrets::MIN_SECRET_LEN;
+/// The minimum length of a secret, in bytes. Shorter values would match unrelated text and be redacted there.
+pub const MIN_SECRET_LEN: usize = 8;
 
 /// The minimum length of a URL's password that is redacted, in bytes.
 const MIN_PASSWORD_LEN: usize = 4;

@@ -16,7 +16,6 @@ async fn run(payload: Value) -> GuestOutcome {
 async fn the_job_is_a_post_and_the_settings_are_its_configuration() {
     let mut run = Run::guest("http_server", r#"{ "padding": "é" }"#);
     run.grants.env.insert("GREETING".into(), "hello".into());
-    run.grants.secrets = [("KEY".to_owned(), Secret::new("a long secret"))].into_iter().collect();
     assert_eq!(run.plugin.kind(), Kind::Http);
     let GuestOutcome::Completed(result) = run.alone().await.outcome else { panic!("not completed") };
     let expected = json!({
@@ -28,11 +27,15 @@ async fn the_job_is_a_post_and_the_settings_are_its_configuration() {
         },
         "body": run.call.payload,
         "greeting": "hello",
-        "config": { "GREETING": "hello", "KEY": "[secret KEY]" },
+        "config": { "GREETING": "hello" },
     });
     assert_eq!(serde_json::from_str::<Value>(&result).unwrap(), expected);
     let lines: Vec<_> = run.handle.take_lines().into_iter().map(|line| (line.level, line.message)).collect();
     assert_eq!(lines, [(Some("error"), "server: handling".to_owned())]);
+
+    // The response repeats the configuration, which has the secrets too.
+    run.grants.secrets = [("KEY".to_owned(), Secret::new("a long secret"))].into_iter().collect();
+    assert_eq!(run.alone().await.outcome, GuestOutcome::with_secret_in_result("KEY"));
 }
 
 #[test]

@@ -371,7 +371,7 @@ async fn a_secret_is_sent_and_not_recorded() {
     let request = json!({"url": server.http(), "headers": [["authorization", "hunter2-0123456789"]]});
     let mut run = sending(json!([request]), &[&server.http()]);
     run.grants.secrets = [("API_KEY".to_owned(), Secret::new("hunter2-0123456789"))].into_iter().collect();
-    assert_eq!(responses(&run).await[0]["body"], "[secret API_KEY]");
+    assert_eq!(run.alone().await.outcome, GuestOutcome::with_secret_in_result("API_KEY"));
 }
 
 #[test]

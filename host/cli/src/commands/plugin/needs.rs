@@ -94,7 +94,9 @@ pub(crate) fn missing(needs: &[Need]) -> Vec<Missing> {
         let Access::Missing(hint) = &need.access else { continue };
         // The interfaces of these two packages have separate grants. Any other package is granted as a whole.
         let what = if matches!(package, "jobq:handler" | "wasi:cli") { name } else { package };
-        let is_implicit = imports_everything || !matches!(package, "jobq:handler" | "wasi:http");
+        // TLS only upgrades a socket, so it is as optional as that is.
+        let is_implicit =
+            imports_everything || name == "jobq:handler/tls" || !matches!(package, "jobq:handler" | "wasi:http");
         let found = Missing { text: format!("{what} ({hint})"), is_implicit };
         if !missing.contains(&found) {
             missing.push(found);

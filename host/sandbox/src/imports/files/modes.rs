@@ -46,7 +46,9 @@ impl modes::Host for Host {
         let charge = self.files.create()?;
         let call = self.begin_call("jobq:files/modes#create");
         let created = call.run(self.files.threads.run(move || place.create(mode, is_directory))).await??;
-        if let (Err(_), Some(charge)) = (created, charge) {
+        if created.is_err()
+            && let Some(charge) = charge
+        {
             charge.refund();
         }
         Ok(status_of(created))

@@ -47,7 +47,8 @@ fn row(Shared { usages, schema, output }: &Shared, schemas: &Value) -> [String; 
     let printed = keys(output);
     let documented = keys(&schemas[*schema]["properties"]);
     assert!(!printed.is_empty() && printed.is_subset(&documented), "{schema} doesn't describe {output}");
-    let omitted = codes(documented.difference(&printed));
+    let description = |key: &str| schemas[*schema]["properties"][key]["description"].as_str().unwrap_or_default();
+    let omitted = codes(documented.difference(&printed).filter(|key| !description(key).contains("Only present if")));
     let link = format!("[{schema}](http.md#{})", anchor(schema));
     [command_lines(usages), if omitted.is_empty() { link } else { format!("{link} without {omitted}") }]
 }
