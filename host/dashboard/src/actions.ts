@@ -61,6 +61,8 @@ export function statesOf(verb: Verb, { status, waiting }: Filters): JobStatus[] 
 /** A bulk change whose jobs have been counted. */
 export interface Counted {
   matched: number;
+  /** The number of jobs in each other state that match the filter too. */
+  left?: Record<string, number>;
   /** Changes the counted jobs that still match, and no others. */
   apply: () => Promise<string>;
 }
@@ -72,9 +74,10 @@ const SKIPPED: Record<string, string> = {
 
 /** Dry-runs the bulk request `body` at `path`. */
 export async function countJobs(verb: Verb, path: string, body: object): Promise<Counted> {
-  const { matched, selection } = await post<DryRun>(path, { ...body, dry_run: true });
+  const { matched, selection, left } = await post<DryRun>(path, { ...body, dry_run: true });
   if (matched > 0 && !selection) throw ApiError.invalid(`more than ${count(MAX_SELECTION)} jobs match`, 'narrow the filter');
-  return { matched, apply: async () => summary(verb, matched, await post(path, { ...body, only: selection })) };
+  const apply = async () => summary(verb, matched, await post(path, { ...body, only: selection }));
+  return { matched, left: left?.other_states ?? {}, apply };
 }
 
 /** Accounts for every counted job: `12 jobs retried; 2 skipped: another job holds their key`. */

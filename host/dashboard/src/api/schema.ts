@@ -161,6 +161,8 @@ export interface components {
              * @description The number of jobs skipped because they changed after they were selected.
              */
             changed_meanwhile: number;
+            /** @description The jobs that match the filter, but weren't selected. Only present if there are any. */
+            left?: components["schemas"]["LeftJobs"] | null;
         };
         /** @description A manual change to a job. */
         Change: {
@@ -244,6 +246,11 @@ export interface components {
              * @default null
              */
             result: unknown;
+            /**
+             * @description The name of a secret that the result contains. Send it instead of `result`. The job completes without a result.
+             * @default null
+             */
+            withheld_secret: string | null;
         };
         /** @description The outcome of each completion. */
         CompletionErrors: {
@@ -369,6 +376,8 @@ export interface components {
              * @description The number of jobs kept because something still refers to them.
              */
             kept: number;
+            /** @description The jobs that match the filter, but weren't selected. Only present if there are any. */
+            left?: components["schemas"]["LeftJobs"] | null;
             /** @description The reasons why they were kept. Only present if any were. */
             obstacles?: string[];
         };
@@ -525,6 +534,8 @@ export interface components {
             first: string[];
             /** @description Says that the filter's `type` is unknown. Only present if no job matches. */
             hint?: string | null;
+            /** @description The jobs that match the filter, but weren't selected. Only present if there are any. */
+            left?: components["schemas"]["LeftJobs"] | null;
             /**
              * Format: uint
              * @description The number of matching jobs.
@@ -765,7 +776,7 @@ export interface components {
             created_at: components["schemas"]["Instant"];
             /** @description The id of the job whose handler enqueued it. That job may have been deleted since. */
             enqueued_by: string | null;
-            /** @description The error of the latest failed attempt. Lists show only its first line. */
+            /** @description The error of the latest failed attempt, or why a completed job has no result. Lists show only its first line. */
             error: string | null;
             /** @description The job's group; `null` if it has none. */
             group_key: string | null;
@@ -792,7 +803,7 @@ export interface components {
             priority: number;
             /** @description The progress that the latest attempt reported. */
             progress: components["schemas"]["Progress"] | null;
-            /** @description The result, exactly as the handler returned it. */
+            /** @description The result, exactly as the handler returned it. A result that contains a secret is withheld, and `error` says so. */
             result: string | null;
             /** @description When the job is or was due. */
             scheduled_at: components["schemas"]["Instant"];
@@ -848,7 +859,7 @@ export interface components {
             created_at: components["schemas"]["Instant"];
             /** @description The id of the job whose handler enqueued it. That job may have been deleted since. */
             enqueued_by: string | null;
-            /** @description The error of the latest failed attempt. Lists show only its first line. */
+            /** @description The error of the latest failed attempt, or why a completed job has no result. Lists show only its first line. */
             error: string | null;
             /** @description The last 100 jobs that its handler enqueued, oldest first. */
             follow_ups: components["schemas"]["JobLink"][];
@@ -881,7 +892,7 @@ export interface components {
             priority: number;
             /** @description The progress that the latest attempt reported. */
             progress: components["schemas"]["Progress"] | null;
-            /** @description The result, exactly as the handler returned it. */
+            /** @description The result, exactly as the handler returned it. A result that contains a secret is withheld, and `error` says so. */
             result: string | null;
             /** @description When the job is or was due. */
             scheduled_at: components["schemas"]["Instant"];
@@ -1065,7 +1076,7 @@ export interface components {
             created_at: components["schemas"]["Instant"];
             /** @description The id of the job whose handler enqueued it. That job may have been deleted since. */
             enqueued_by: string | null;
-            /** @description The error of the latest failed attempt. Lists show only its first line. */
+            /** @description The error of the latest failed attempt, or why a completed job has no result. Lists show only its first line. */
             error: string | null;
             /** @description The job's group; `null` if it has none. */
             group_key: string | null;
@@ -1153,6 +1164,21 @@ export interface components {
         };
         /** @enum {string} */
         KindOfWait: "sleep" | "signal" | "jobs" | "backoff";
+        /** @description The jobs that match the filter of a bulk change, but weren't selected. */
+        LeftJobs: {
+            /**
+             * @description Their number in each state that a filter without a `status` doesn't select: `failed` and `cancelled` for a retry,
+             *     and the unfinished states for a deletion.
+             */
+            other_states: {
+                [key: string]: number;
+            };
+            /**
+             * Format: uint
+             * @description The number beyond the `limit`.
+             */
+            over_limit: number;
+        };
         /**
          * @description The severity of a log line.
          * @enum {string}
@@ -1359,7 +1385,10 @@ export interface components {
             /** @description Hold the key for this long, even if the job completes earlier. */
             unique_for?: string | null;
         };
-        /** @description Types and schedules to store together. Those that it doesn't mention stay as they are. */
+        /**
+         * @description Types and schedules to store together. Those that it doesn't mention stay as they are, unless `whole_project`
+         *     is set.
+         */
         NewRelease: {
             /**
              * @description Files in standard Base64, which types refer to with `code_sha256`. Send the release without them first: if code
@@ -1381,6 +1410,12 @@ export interface components {
             types: {
                 [key: string]: components["schemas"]["NewDeployment"];
             };
+            /**
+             * @description Whether this is everything that a project has. If so, the schedules that earlier releases of its types have set
+             *     are removed unless it has them too, and each type that a grant names must exist.
+             * @default false
+             */
+            whole_project: boolean;
         };
         /** @description What a schedule enqueues, and when. */
         NewSchedule: {
@@ -1780,6 +1815,8 @@ export interface components {
              * @description The number of jobs skipped because another job holds their unique key, or has replaced them.
              */
             key_taken: number;
+            /** @description The jobs that match the filter, but weren't selected. Only present if there are any. */
+            left?: components["schemas"]["LeftJobs"] | null;
             /**
              * Format: uint
              * @description The number of jobs skipped because they don't have the given step, or might not reach it.
@@ -2315,7 +2352,7 @@ export interface components {
                 created_at: components["schemas"]["Instant"];
                 /** @description The id of the job whose handler enqueued it. That job may have been deleted since. */
                 enqueued_by: string | null;
-                /** @description The error of the latest failed attempt. Lists show only its first line. */
+                /** @description The error of the latest failed attempt, or why a completed job has no result. Lists show only its first line. */
                 error: string | null;
                 /** @description The job's group; `null` if it has none. */
                 group_key: string | null;
@@ -2598,6 +2635,11 @@ export interface components {
              * @default null
              */
             result: unknown;
+            /**
+             * @description The name of a secret that the result contains. Send it instead of `result`. The job completes without a result.
+             * @default null
+             */
+            withheld_secret: string | null;
         };
         /** @description A batch of successful attempts. */
         WorkResults: {
@@ -2803,6 +2845,7 @@ export type JobStatus = components['schemas']['JobStatus'];
 export type JobSummary = components['schemas']['JobSummary'];
 export type Jobs = components['schemas']['Jobs'];
 export type KindOfWait = components['schemas']['KindOfWait'];
+export type LeftJobs = components['schemas']['LeftJobs'];
 export type Level = components['schemas']['Level'];
 export type LimitReport = components['schemas']['LimitReport'];
 export type LimitUse = components['schemas']['LimitUse'];

@@ -4,7 +4,7 @@ import type { ComponentChildren } from 'preact';
 
 import { type Counted, DONE, MAX_SELECTION, type Seen, type Verb, changeJobs, countJobs, statesOf } from '../actions';
 import type { DeadGroup } from '../api/schema';
-import { type Filters, chips, timeOf, toBody } from '../filters';
+import { type Filters, chips, isNarrowed, timeOf, toBody } from '../filters';
 import { capitalize, count, plural } from '../format';
 import { Action } from '../ui/action';
 import { ask } from '../ui/dialog';
@@ -16,12 +16,14 @@ const CONSEQUENCES: Record<Verb, string> = {
   delete: 'Their payloads, results, attempts and logs will be permanently deleted.',
 };
 
-function confirm(verb: Verb, { matched, apply }: Counted, which: ComponentChildren): void {
+function confirm(verb: Verb, { matched, left = {}, apply }: Counted, which: ComponentChildren): void {
   if (matched === 0) return toast(`None of these jobs can be ${DONE[verb]}`, 'bad');
   const action = `${capitalize(verb)} ${plural(matched, 'job')}`;
+  const others = Object.entries(left).map(([status, jobs]) => `${count(jobs)} ${status}`).join(', ');
   const body = (
     <>
       <p>{which}</p>
+      {others && <p>Other matching jobs won't be {DONE[verb]}: {others}.</p>}
       {matched === MAX_SELECTION && <p>This is the limit for one bulk action. Repeat it for any remaining jobs.</p>}
       <p>{CONSEQUENCES[verb]}</p>
     </>
@@ -32,7 +34,9 @@ function confirm(verb: Verb, { matched, apply }: Counted, which: ComponentChildr
 export async function confirmMatching(verb: Verb, filters: Filters): Promise<void> {
   const status = statesOf(verb, filters);
   const by = filters.since || filters.until ? timeOf(filters) : undefined;
-  const filter = { ...toBody({ ...filters, status }), by };
+  // Without a status, the daemon has the same default, and counts the jobs that it leaves.
+  const isDefault = filters.status.length === 0 && !filters.waiting && isNarrowed(filters);
+  const filter = { ...toBody(isDefault ? filters : { ...filters, status }), by };
   const counted = await countJobs(verb, `v1/jobs/${verb}`, { filter, limit: MAX_SELECTION });
   const narrowed = chips(filters).map((chip) => `${chip.label.toLowerCase()} ${chip.value}`).join(', ');
   const which = (

@@ -31,6 +31,18 @@ test('a bulk action keeps to the search, and reports counted jobs that no longer
   expect(await daemon.count('')).toBe(2);
 });
 
+test('deleting by tag says which matching jobs it leaves', async ({ page, start }) => {
+  const daemon = await start();
+  for (let index = 0; index < 3; index++) await daemon.enqueue({}, { type: 'mail', tags: { customer: '7' } });
+  await daemon.post('/v1/work/complete', { lease: (await daemon.claim()).lease });
+  await page.goto(`${daemon.url}/#/jobs?tag=customer%3D7`);
+  await page.getByRole('button', { name: 'Delete all…' }).click();
+  await expect(page.getByRole('dialog')).toContainText("Other matching jobs won't be deleted: 2 pending.");
+  await confirm(page, 'Delete 1 job');
+  await expect(page.getByText('1 job deleted')).toBeVisible();
+  expect(await daemon.count('')).toBe(2);
+});
+
 test('errors that differ in a value are one group, of which only the counted jobs are retried', async ({ page, start }) => {
   const daemon = await start();
   const bounce = async (name: string) => {
