@@ -163,7 +163,8 @@ fn explain(error: &CertificateError, authorities: Authorities) -> String {
         CertificateError::UnknownIssuer => {
             let remedy = match authorities {
                 Authorities::System => {
-                    "add that to the system's certificate store, or set SSL_CERT_FILE to its file, and restart jobq"
+                    "add that to the system's certificate store, or restart jobq with its file in the environment \
+                     variable SSL_CERT_FILE"
                 }
                 Authorities::Guest => "add that to the handler's own trusted roots, which replace the system's",
             };
