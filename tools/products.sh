@@ -37,7 +37,7 @@ describe() {
       ;;
     javascript-engine)
       sources=(
-        wit guest-sdk/{engine.wit,memory.wat} tools/wasi-rust.sh tools/componentize
+        wit guest-sdk/{engine.wit,memory.wat,modes.wit} tools/wasi-rust.sh tools/componentize
         guest-sdk/js/engine/{Cargo.*,package*.json,build.sh,bundle.js,patches,runtime,src}
         guest-sdk/js/sdk/src/{errors.js,handler/*.js,values,workflow} guest-sdk/js/bundler/node-modules.js
       )

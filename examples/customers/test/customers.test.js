@@ -144,7 +144,8 @@ describe('the hostile customer', () => {
 
   test('can print no secret but their own, which is redacted', async () => {
     const run = await attack('leak')
-    assert.deepEqual(run.result, { SECRET: '[secret SECRET]' })
+    assert.equal(run.result, null)
+    assert.match(run.error, /withheld, because it contains the secret SECRET/)
     assert.deepEqual(run.log, ['{"SECRET":"[secret SECRET]"}'])
   })
 

@@ -49,7 +49,7 @@ function generated(name) {
   if (name.endsWith('_native')) {
     return `module.exports = require('./runtime/node/upstream-natives.js').natives['${name.slice(UPSTREAM_PREFIX.length)}']`
   }
-  if (name === '#native') return 'export const { attempt, http, interpreter, intl, io, reuse, sockets, upstream, workflow } = native'
+  if (name === '#native') return 'export const { attempt, http, interpreter, intl, io, modes, reuse, sockets, upstream, workflow } = native'
   if (name === '#implementations') return implementations()
   if (name === '#node-globals') return json(Object.getOwnPropertyNames(globalThis))
   if (name === '#methods') return json(METHODS)

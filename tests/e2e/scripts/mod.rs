@@ -4,6 +4,7 @@ mod attempts;
 mod daemon;
 mod engine;
 mod failures;
+mod file_modes;
 mod files;
 mod loading;
 mod long_workflows;

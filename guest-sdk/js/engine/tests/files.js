@@ -78,8 +78,6 @@ function permissions(path) {
   if (process.title !== 'jobq') return
   assert.throws(() => fs.chmodSync(path, 0o600), { code: 'ENOSYS' })
   assert.throws(() => fs.chownSync(path, 1, 1), { code: 'ENOSYS' })
-  assert.throws(() => fs.writeFileSync('/data/secret', '', { mode: 0o600 }), { code: 'ENOSYS' })
-  assert.throws(() => fs.mkdtempSync('/data/private-'), { code: 'ENOSYS' })
 }
 
 async function directories(path) {

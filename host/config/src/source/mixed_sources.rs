@@ -6,13 +6,16 @@
 use std::path::Path;
 
 use super::environment::overridden_by;
-use super::variables::{EnvFile, VariableError, Variables};
+use super::variables::{EnvFile, VariableError, Variables, is_ciphertext};
 
 impl Variables {
     /// Returns whether the env file is meant for the daemon at `url`: the user has named the file, or it has that URL.
     pub fn is_file_for(&self, url: &str) -> bool {
         let has_url = |own: &str| own.trim().trim_end_matches('/') == url.trim_end_matches('/');
-        self.named_file().is_some() || self.in_file("JOBQ_URL").is_ok_and(|own| own.is_some_and(has_url))
+        // `JOBQ_URL=${JOBQ_URL:-…}` would name every daemon.
+        let is_written = !self.from_process.contains("JOBQ_URL");
+        self.named_file().is_some()
+            || (is_written && self.in_file("JOBQ_URL").is_ok_and(|own| own.is_some_and(has_url)))
     }
 
     /// Returns the variables that may be deployed to the daemon at `url`. `default` has those of `.env`.
@@ -34,6 +37,9 @@ impl Variables {
             for name in names.filter(|name| self.takes_from(default, name)) {
                 usable.refuse(name, development_value(name, path));
             }
+        }
+        for (name, _) in self.of_process.iter().filter(|(_, value)| value.to_str().is_some_and(is_ciphertext)) {
+            usable.refuse(name, format!("{name} in the environment is encrypted; export its decrypted value"));
         }
         usable
     }

@@ -3,7 +3,7 @@
 //! The SDKs' workers implement the same rules, and dotenv libraries disagree with each other, so all three
 //! implementations are tested against `tests/support/variables.json`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::os::unix::fs::FileTypeExt;
@@ -107,6 +107,8 @@ pub struct Variables {
     pub(super) of_file: BTreeMap<String, Result<String, VariableError>>,
     /// The file's variables whose value depends on one that the process sets differently, each with that one's name.
     pub(super) conflicts: BTreeMap<String, String>,
+    /// The file's variables whose value depends on one of the process.
+    pub(super) from_process: BTreeSet<String>,
     unreadable: Option<EnvFileError>,
 }
 
@@ -282,6 +284,15 @@ impl Variables {
             return Err(io::Error::other("it is JSON; write each variable as NAME=value"));
         }
 
+        // A line may refer to a variable that the file sets only further down.
+        for statement in &statements {
+            if let Content::Literal(value) | Content::Template(value) = &statement.content
+                && self.of_process.get(&statement.name).is_some_and(|other| other != value.as_str())
+            {
+                self.conflicts.insert(statement.name.clone(), statement.name.clone());
+            }
+        }
+
         let mut budget = ExpansionBudget::default();
         for statement in statements.into_iter().filter(|statement| !statement.name.is_empty()) {
             let name = statement.name.as_str();
@@ -304,7 +315,13 @@ impl Variables {
                 }
                 Content::Literal(value) => Ok(value),
                 Content::Template(value) => {
-                    conflict = references(&value).find_map(|other| self.conflicts.get(other)).cloned();
+                    let is_default = |other: &str| other == name && !self.of_file.contains_key(name);
+                    conflict =
+                        references(&value).filter(|it| !is_default(it)).find_map(|it| self.conflicts.get(it)).cloned();
+                    let is_outside = |it: &str| self.of_process.contains_key(it) || self.from_process.contains(it);
+                    if references(&value).any(is_outside) {
+                        self.from_process.insert(name.to_owned());
+                    }
                     self.expand(&value, &mut budget).map_err(|cause| match cause {
                         VariableError::InFile(_) => cause,
                         _ => error(&format_args!("cannot be expanded: {cause}")),
@@ -332,7 +349,7 @@ fn references(template: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Returns whether `value` is what dotenvx or SOPS leaves in a file that it has encrypted.
-fn is_ciphertext(value: &str) -> bool {
+pub(super) fn is_ciphertext(value: &str) -> bool {
     let is_base64 = |byte: u8| byte.is_ascii_alphanumeric() || b"+/=".contains(&byte);
     match value.strip_prefix("encrypted:") {
         Some(rest) => rest.len() >= MIN_CIPHERTEXT && rest.bytes().all(is_base64),

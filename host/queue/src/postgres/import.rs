@@ -126,8 +126,7 @@ impl From<Error> for ImportError {
 /// Moves a queue from SQLite to PostgreSQL, and returns the number of jobs. This function blocks.
 ///
 /// Both queues are locked against writes during the move. The file keeps its rows, but refuses to be opened as a
-/// queue, and refuses new jobs. `progress` is called with a
-/// table's name and the number of its rows that have been sent.
+/// queue, and refuses new jobs. `progress` is called with a table's name and the number of its rows that have been sent.
 ///
 /// Stop all daemons that use the file first, or their results will be missing from PostgreSQL.
 ///
@@ -139,7 +138,7 @@ pub fn import(
     to: &PostgresOptions,
     mut progress: impl FnMut(&str, u64),
 ) -> Result<i64, ImportError> {
-    let destination = to.url.to_string();
+    let destination = format!("{} (table {}.{})", to.url, to.schema, to.table);
     let source = Export::begin(from, &destination)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(OpenError::Io)?;
     let import = async {

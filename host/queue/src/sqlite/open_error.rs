@@ -34,7 +34,7 @@ pub enum OpenError {
     Moved {
         /// The queue's table.
         table: TableName,
-        /// The URL of the other database, without its password.
+        /// The URL of the other database, without its password, and the queue's table there.
         destination: String,
     },
     /// The directory for the database is missing.

@@ -18,6 +18,9 @@ const MIN_PASSWORD_LEN: usize = 4;
 const UNESCAPED_IN_URLS: [&str; 8] =
     ["", "-_.", "-_.~", "-_.~/", "-_.*", "-_.~!*'()", "-_.~$&+=:@", "-_.~!*'();,/?:@&=+$#"];
 
+/// The punctuation that a URL parser leaves unescaped in a password. It includes `%`, so escapes stay as they are.
+const UNESCAPED_IN_PASSWORDS: &str = "!$%&'()*+,-._~";
+
 /// One way a secret may be written, and the name that replaces it.
 #[derive(PartialEq, Eq)]
 pub(super) struct Spelling {
@@ -33,14 +36,22 @@ pub(super) enum Extent {
     Password,
     /// One line, because stderr is logged line by line. Also the secret in lower case, as in a parsed host name.
     Part,
+    /// All of it, or a line of a private key, which no innocent text has.
     Whole,
 }
 
 pub(super) fn spellings_of(name: &str, value: &str) -> Vec<Spelling> {
-    let lines = value.lines().map(str::trim).filter(|line| line.len() >= MIN_SECRET_LEN && !is_pem_boundary(line));
-    let mut parts: Vec<(String, Extent)> = passwords_in(value).into_iter().map(|it| (it, Extent::Password)).collect();
-    parts.extend(lines.map(|line| (line.to_owned(), Extent::Part)));
-    parts.push((value.to_owned(), Extent::Whole));
+    let mut parts = Vec::new();
+    let mut wholes = vec![value.to_owned()];
+    for written in passwords_in(value) {
+        let parsed = in_url(written, UNESCAPED_IN_PASSWORDS, |byte| format!("%{byte:02X}"));
+        wholes.push(value.replace(written, &parsed));
+        let forms = [written.to_owned(), percent_decode_str(written).decode_utf8_lossy().into_owned(), parsed];
+        parts.extend(forms.into_iter().filter(|it| it.len() >= MIN_PASSWORD_LEN).map(|it| (it, Extent::Password)));
+    }
+    parts.extend(lines_of(value).map(|line| (line.to_owned(), Extent::Part)));
+    wholes.extend(private_keys_in(value).flat_map(lines_of).map(str::to_owned));
+    parts.extend(wholes.into_iter().map(|whole| (whole, Extent::Whole)));
 
     // A text that is inserted again replaces one with less of the secret.
     let mut texts = BTreeMap::new();
@@ -58,14 +69,24 @@ pub(super) fn spellings_of(name: &str, value: &str) -> Vec<Spelling> {
     texts.into_iter().map(|(text, extent)| Spelling { text, name: name.to_owned(), extent }).collect()
 }
 
+fn lines_of(text: &str) -> impl Iterator<Item = &str> {
+    text.lines().map(str::trim).filter(|line| line.len() >= MIN_SECRET_LEN && !is_pem_boundary(line))
+}
+
+/// Returns the text between the boundaries of each private key in PEM.
+fn private_keys_in(value: &str) -> impl Iterator<Item = &str> {
+    let blocks = value.split("-----BEGIN ").skip(1).filter_map(|block| block.split_once("-----"));
+    blocks.filter(|(label, _)| label.contains("PRIVATE KEY")).filter_map(|(_, rest)| rest.split("-----END ").next())
+}
+
 /// Every key and certificate of a kind has the same two.
 fn is_pem_boundary(line: &str) -> bool {
     (line.starts_with("-----BEGIN ") || line.starts_with("-----END ")) && line.ends_with("-----")
 }
 
-/// Returns the passwords in `value` if it is a URL, both as written and decoded. A URL parser would refuse or rewrite
-/// the URLs of many drivers, such as those with several hosts.
-fn passwords_in(value: &str) -> Vec<String> {
+/// Returns the passwords in `value` if it is a URL. A URL parser would refuse or rewrite the URLs of many drivers,
+/// such as those with several hosts.
+fn passwords_in(value: &str) -> Vec<&str> {
     let is_scheme = |text: &str| {
         text.starts_with(|c: char| c.is_ascii_alphabetic())
             && text.chars().all(|c| c.is_ascii_alphanumeric() || "+.:-".contains(c))
@@ -78,8 +99,7 @@ fn passwords_in(value: &str) -> Vec<String> {
     let authority = before_query.split('/').next().unwrap_or_default();
     let of_user = authority.rsplit_once('@').and_then(|(user, _)| Some(user.split_once(':')?.1));
     let written = of_user.into_iter().chain(query.split('&').filter_map(|pair| pair.strip_prefix("password=")));
-    let both = written.flat_map(|text| [text.to_owned(), percent_decode_str(text).decode_utf8_lossy().into_owned()]);
-    both.filter(|password| password.len() >= MIN_PASSWORD_LEN).collect()
+    written.filter(|password| !password.is_empty()).collect()
 }
 
 /// Returns `plain` as JSON encoders escape it, once and twice. JSON is often nested in a JSON string, such as a logged

@@ -16,7 +16,7 @@ use jobq_sandbox::table_of;
 use crate::{HandlerSource, PluginFiles, WorkerOptions};
 
 const LONGER_RETENTION: &str = "some finished jobs are kept for longer than this daemon's `[retention]` says, because \
-    another daemon has set a longer period. To shorten it, set the period explicitly on every daemon";
+    another daemon has set a longer period. To shorten it, set the period explicitly on every daemon, and reload";
 
 /// What the queue holds.
 pub(crate) struct Stored {
@@ -25,6 +25,8 @@ pub(crate) struct Stored {
     pub(crate) lifetimes: BTreeMap<TypePattern, Lifetime>,
     /// The types that have the lifetime of a file or a table, but that this daemon serves from a deployment.
     pub(crate) deployed: Vec<JobType>,
+    /// The [`Plan::default_retention`] of this daemon's previous plan, which only the daemon itself holds.
+    pub(crate) default_retention: Retention,
 }
 
 /// A daemon's settings, as it has announced them to the others.
@@ -157,14 +159,25 @@ impl Member<'_> {
         let previous = self.previous.map(|previous| previous.options.retention);
         plan.is_retention_new = !self.others.is_empty() && previous != Some(options.retention);
         plan.default_retention = options.longest_retention(self.others);
-        plan.is_overruled |= plan.default_retention != options.retention;
+        // Only loading the settings shortens a period, because a daemon that has stopped may only be restarting.
+        let loaded_at = |announced: &Announced| announced.report.settings.loaded_at_ms;
+        let unchanged = self.previous.filter(|previous| loaded_at(previous) == loaded_at(self.own));
+        if unchanged.is_some() {
+            plan.default_retention = plan.default_retention.longest(stored.default_retention);
+        }
+        let settled: BTreeSet<&str> = unchanged.into_iter().flat_map(|it| served_types(&it.report)).collect();
 
         for name in served_types(&self.own.report) {
             let Ok(types) = TypePattern::parse(name) else { continue };
             let old = stored.lifetimes.get(name).copied();
             // A reload may return to the default from a period that this daemon had chosen.
             let left_by_others = old.map(|old| old.retention).filter(|old| Some(*old) != previous);
-            let retention = options.retention_of(name, left_by_others, self.others);
+            let mut retention = options.retention_of(name, left_by_others, self.others);
+            if let Some(old) = old
+                && settled.contains(name)
+            {
+                retention = retention.longest(old.retention);
+            }
             if retention != options.retention {
                 plan.warnings.insert(LONGER_RETENTION.to_owned());
             }
@@ -390,8 +403,13 @@ mod tests {
         if has_override && !own.report.overrides(TYPE) {
             deployed.push(JobType::parse(TYPE).unwrap());
         }
-        let stored =
-            Stored { schedules: Vec::new(), types: TypeStates::default(), lifetimes: lifetimes.clone(), deployed };
+        let stored = Stored {
+            schedules: Vec::new(),
+            types: TypeStates::default(),
+            lifetimes: lifetimes.clone(),
+            deployed,
+            default_retention: Retention::default(),
+        };
 
         let plan = Member { own, previous: None, others: &others }.plan(&stored);
         let has_written = !plan.lifetimes.is_empty() || !plan.removed_lifetimes.is_empty();
@@ -409,6 +427,26 @@ mod tests {
             }
         }
         false
+    }
+
+    #[test]
+    fn a_period_stays_while_its_daemon_is_away_until_another_loads_its_settings() {
+        for setup in SETUPS {
+            let [keeping, other] = [1, 2].map(|loaded_at| daemon(setup, loaded_at));
+            let mut lifetimes = Lifetimes::new();
+            assert!(settle(&[keeping.clone(), other.clone()], &mut lifetimes));
+            let default_retention = keeping.options.retention;
+            let types = TypeStates::default();
+            let stored = Stored { schedules: Vec::new(), types, lifetimes, deployed: Vec::new(), default_retention };
+
+            let plan = Member { own: &other, previous: Some(&other), others: &[] }.plan(&stored);
+            assert!(plan.lifetimes.is_empty() && plan.default_retention == default_retention, "{setup:?}");
+
+            let reloaded = daemon(setup, 3);
+            let plan = Member { own: &reloaded, previous: Some(&other), others: &[] }.plan(&stored);
+            let retention = RetentionByType::new(Retention::default(), &plan.lifetimes);
+            assert_eq!([retention.of(TYPE), plan.default_retention], [reloaded.options.retention; 2], "{setup:?}");
+        }
     }
 
     #[test]

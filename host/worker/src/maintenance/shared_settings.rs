@@ -25,6 +25,7 @@ pub(crate) async fn run(pool: Arc<PoolState>) {
     let mut announcements = pool.shared.announced.subscribe();
     let mut revisions = pool.shared.revision.subscribe();
     let mut previous: Option<Announced> = None;
+    let mut default_retention = Retention::default();
     let mut logged = BTreeSet::new();
     loop {
         let mut is_overruled = false;
@@ -33,7 +34,8 @@ pub(crate) async fn run(pool: Arc<PoolState>) {
         if let Some(announced) = announced {
             let mut errors = RepeatedError::default();
             let report = |error: &StoreError| errors.failed(&pool, "write schedules and limits to the queue", error);
-            let result = retry_transient(|| reconcile(&pool, &announced, previous.as_ref()), report).await;
+            let result =
+                retry_transient(|| reconcile(&pool, &announced, previous.as_ref(), default_retention), report).await;
             let Ok((plan, lifetimes)) = result else { return pool.health.give_up() };
 
             for warning in plan.warnings.difference(&logged) {
@@ -41,13 +43,9 @@ pub(crate) async fn run(pool: Arc<PoolState>) {
             }
             logged = plan.warnings;
             is_overruled = plan.is_overruled;
+            default_retention = plan.default_retention;
             previous = Some(announced.clone());
-            pool.shared.written.send_replace(Some(written(
-                announced,
-                plan.problems,
-                plan.default_retention,
-                &lifetimes,
-            )));
+            pool.shared.written.send_replace(Some(written(announced, plan.problems, default_retention, &lifetimes)));
             pool.wakeups.wake_heartbeat();
         }
 
@@ -64,6 +62,7 @@ async fn reconcile(
     pool: &PoolState,
     announced: &Announced,
     previous: Option<&Announced>,
+    default_retention: Retention,
 ) -> Result<(Plan, BTreeMap<TypePattern, Lifetime>), StoreError> {
     // The daemons are read last. Whoever has written the stored settings has announced itself before, and is included.
     let lifetimes = pool.store.lifetimes().await?;
@@ -72,6 +71,7 @@ async fn reconcile(
         types: pool.store.types().await?,
         deployed: deployed_types(pool, &announced.options, &lifetimes).await?,
         lifetimes,
+        default_retention,
     };
     let mut others = pool.store.daemons().await?;
     others.retain(|daemon| daemon.worker != pool.worker.as_str() && daemon.is_running(pool.store.now()));

@@ -73,6 +73,23 @@ fn a_file_that_is_created_as_private_is_private() {
 }
 
 #[test]
+fn a_copy_of_a_private_file_is_private() {
+    let statements = r#"
+        import os, shutil, tempfile
+        shutil.copy("/data/key", "/data/copy")
+        edited = tempfile.mkstemp(dir="/data")[1]
+        shutil.copystat("/data/key", edited)
+        os.replace(edited, "/data/key")
+    "#;
+    let project = project(DATA);
+    let path = |name: &str| project.path(&format!("data/{name}"));
+    fs::write(path("key"), "").unwrap();
+    fs::set_permissions(path("key"), std::os::unix::fs::PermissionsExt::from_mode(0o600)).unwrap();
+    assert_eq!(project.python(&handler(statements)).report()["outcome"], "completed");
+    assert_eq!(["copy", "key"].map(|name| fs::metadata(path(name)).unwrap().mode() & 0o777), [0o600; 2]);
+}
+
+#[test]
 fn a_temporary_file_can_be_moved_to_a_granted_directory() {
     let statements = r#"
         import shutil, tempfile

@@ -11,6 +11,8 @@ import { environment } from './environment.js'
 import { writeLog, writeOutput } from './output.js'
 import { placeholder } from './unavailable.js'
 
+let umask = 0o022
+
 /** The version that the modules of wasm-rquickjs follow. Libraries use it to choose their code. */
 const NODE_VERSION = '22.14.0'
 
@@ -76,7 +78,11 @@ export const process = Object.assign(new EventEmitter(), {
   platform: 'linux',
   release: { name: 'node' },
   title: 'jobq',
-  umask: () => 0o022,
+  umask(mask = umask) {
+    const previous = umask
+    umask = typeof mask === 'string' ? Number.parseInt(mask, 8) : mask
+    return previous
+  },
   uptime: () => now() / 1000,
   version: `v${NODE_VERSION}`,
   versions: { node: NODE_VERSION },

@@ -6,6 +6,7 @@ import { requireHost } from '../core/effects.js'
 import { throwIfFailed } from '../core/microtasks.js'
 import { resolveName } from './network/resolve.js'
 import { writeLog, writeOutput } from './output.js'
+import { creatingPrivateFiles } from './private-files.js'
 
 const USES_RANDOM_NUMBERS = /random|generate|create_from_size|_encrypt|_decrypt/
 
@@ -23,21 +24,13 @@ function guard(functions, names, check) {
   return guarded
 }
 
-const O_CREAT = 64
-
-/** The mode that `mkdtemp` promises. */
-const PRIVATE_DIRECTORY = 0o700
-
-/** The sandbox can't set a file's mode or owner, which wasm-rquickjs would only pretend to do. */
+/** The sandbox can't change a file's mode or owner, which wasm-rquickjs would only pretend to do. */
 const noPermissions = (syscall) => ({
   code: 'ENOSYS',
   errno: -38,
   syscall,
   message: `ENOSYS: setting a file's permissions or owner is not available in the sandbox, ${syscall}`,
 })
-
-/** Whether ignoring `mode` would let other users read a new file. They can't enter the attempt's own /tmp. */
-const wouldExpose = (path, mode) => (mode & 0o004) === 0 && !/^\/tmp\/(?!.*\.\.\/)/.test(path)
 
 /** The bundler's `__dirname`. The files that were beside a module's source don't come with the bundle. */
 const NOT_BUNDLED = /^\/not-bundled(\/|$)/
@@ -81,12 +74,7 @@ function fileFunctions() {
     fs_fchmod: () => noPermissions('fchmod'),
     fs_fchown: () => noPermissions('fchown'),
     fs_lchown: () => noPermissions('lchown'),
-    fs_mkdir: (path, recursive, mode) =>
-      wouldExpose(path, mode) ? noPermissions('mkdir') : files.fs_mkdir(path, recursive, mode),
-    fs_mkdtemp: (prefix) =>
-      wouldExpose(prefix, PRIVATE_DIRECTORY) ? { error: noPermissions('mkdtemp') } : files.fs_mkdtemp(prefix),
-    fs_open: (path, flags, mode) =>
-      flags & O_CREAT && wouldExpose(path, mode) ? { error: noPermissions('open') } : files.fs_open(path, flags, mode),
+    ...creatingPrivateFiles(files),
   }
 }
 

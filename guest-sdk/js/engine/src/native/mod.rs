@@ -8,6 +8,7 @@ mod http;
 mod interpreter;
 mod intl;
 mod io;
+mod modes;
 mod reuse;
 mod sockets;
 mod workflow;
@@ -23,6 +24,7 @@ pub(crate) fn functions<'js>(ctx: &Ctx<'js>) -> Result<Object<'js>> {
     add::<interpreter::js_functions>(&modules, "interpreter")?;
     add::<intl::js_functions>(&modules, "intl")?;
     add::<io::js_functions>(&modules, "io")?;
+    add::<modes::js_functions>(&modules, "modes")?;
     add::<reuse::js_functions>(&modules, "reuse")?;
     add::<sockets::js_functions>(&modules, "sockets")?;
     add::<workflow::js_functions>(&modules, "workflow")?;

@@ -11,6 +11,10 @@ const MIN_PASSWORD_LENGTH = 4
 /** The punctuation that each common URL encoder leaves unescaped. */
 const UNESCAPED_IN_URLS = ['', '-_.', '-_.~', '-_.~/', '-_.*', "-_.~!*'()", '-_.~$&+=:@', "-_.~!*'();,/?:@&=+$#"]
 
+/** The punctuation that a URL parser leaves unescaped in a password. It includes `%`, so escapes stay as they are. */
+const UNESCAPED_IN_PASSWORDS = "!$%&'()*+,-._~"
+
+const PRIVATE_KEY = /-----BEGIN [^-]*PRIVATE KEY[^-]*-----(.*?)(?:-----END |$)/gs
 const PEM_BOUNDARY = /^-----(BEGIN|END) .*-----$/
 const URL_PARTS = /^[a-z][a-z0-9+.:-]*:\/\/([^/?#]*)[^?#]*(?:\?([^#]*))?/i
 
@@ -24,12 +28,14 @@ const HEX_FORMATS = [
 ]
 
 /**
- * Returns the spellings from which the whole secret can be read.
+ * Returns the spellings from which the whole secret, or a line of a private key, can be read.
  * @param {string} value
  */
 export function spellingsOfWhole(value) {
   if (Buffer.byteLength(value) < MIN_SECRET_LENGTH) return []
-  return [value, ...inJson(value), ...inUrls(value)]
+  const keyLines = [...value.matchAll(PRIVATE_KEY)].flatMap(([, key]) => linesOf(key))
+  const wholes = [...formsOf(value), ...keyLines]
+  return [...wholes, ...wholes.flatMap(inJson), ...inUrls(value)]
 }
 
 /**
@@ -38,7 +44,7 @@ export function spellingsOfWhole(value) {
  */
 export function spellingsToRefuse(value) {
   if (Buffer.byteLength(value) < MIN_SECRET_LENGTH) return []
-  return [...[value, ...linesOf(value)].flatMap(spellingsOfPart), ...inUrls(value)]
+  return [...[...formsOf(value), ...linesOf(value)].flatMap(spellingsOfPart), ...inUrls(value)]
 }
 
 /**
@@ -47,7 +53,7 @@ export function spellingsToRefuse(value) {
  */
 export function spellingsToRedact(value) {
   if (Buffer.byteLength(value) < MIN_PASSWORD_LENGTH) return []
-  return [...[value, ...linesOf(value), ...passwordsOf(value)].flatMap(spellingsOfPart), ...inUrls(value)]
+  return [...[...formsOf(value), ...linesOf(value), ...passwordsOf(value)].flatMap(spellingsOfPart), ...inUrls(value)]
 }
 
 /** @param {string} part */
@@ -63,13 +69,29 @@ function linesOf(value) {
   return lines.filter((line) => Buffer.byteLength(line) >= MIN_SECRET_LENGTH && !PEM_BOUNDARY.test(line))
 }
 
+/**
+ * Returns the secret as it is and, if it is a URL, as a parser writes it.
+ * @param {string} value
+ */
+function formsOf(value) {
+  return [value, ...writtenPasswords(value).map((written) => value.replaceAll(written, () => parsed(written)))]
+}
+
 /** @param {string} value */
 function passwordsOf(value) {
-  const [, authority = '', query = ''] = URL_PARTS.exec(value.trim()) ?? []
-  const matches = [...authority.matchAll(/^[^:]*:(.*)@/gs), ...query.matchAll(/(?:^|&)password=([^&]*)/g)]
-  const passwords = matches.flatMap(([, written]) => [written, percentDecode(written)])
+  const passwords = writtenPasswords(value).flatMap((written) => [written, percentDecode(written), parsed(written)])
   return passwords.filter((password) => Buffer.byteLength(password) >= MIN_PASSWORD_LENGTH)
 }
+
+/** @param {string} value */
+function writtenPasswords(value) {
+  const [, authority = '', query = ''] = URL_PARTS.exec(value.trim()) ?? []
+  const matches = [...authority.matchAll(/^[^:]*:(.+)@/gs), ...query.matchAll(/(?:^|&)password=([^&]+)/g)]
+  return matches.map(([, written]) => written)
+}
+
+/** @param {string} password */
+const parsed = (password) => inUrl(password, UNESCAPED_IN_PASSWORDS, HEX_FORMATS[1])
 
 /**
  * Returns `plain` as JSON encoders escape it, both once and twice.
@@ -92,11 +114,12 @@ const inAscii = (text) =>
 
 /** @param {string} value */
 function inUrls(value) {
-  const bytes = Buffer.from(value).toString('latin1')
-  const encoded = UNESCAPED_IN_URLS.flatMap((unescaped) =>
-    HEX_FORMATS.map((hex) =>
-      bytes.replace(/[^A-Za-z0-9]/g, (byte) => (unescaped.includes(byte) ? byte : `%${hex(byte.charCodeAt(0), 2)}`)),
-    ),
-  )
+  const encoded = UNESCAPED_IN_URLS.flatMap((unescaped) => HEX_FORMATS.map((hex) => inUrl(value, unescaped, hex)))
   return [...encoded, ...encoded.map((text) => text.replaceAll('%20', '+'))]
+}
+
+/** @type {(text: string, unescaped: string, hex: (number: number, width: number) => string) => string} */
+function inUrl(text, unescaped, hex) {
+  const bytes = Buffer.from(text).toString('latin1')
+  return bytes.replace(/[^A-Za-z0-9]/g, (byte) => (unescaped.includes(byte) ? byte : `%${hex(byte.charCodeAt(0), 2)}`))
 }

@@ -7,6 +7,7 @@ can have any mode, so that an archive records it. In a granted directory, a mode
 import errno
 import functools
 import os
+import shutil
 import stat
 import tarfile
 
@@ -27,6 +28,8 @@ NO_MODES = (
     "A handler can't give a file in a granted directory the mode {:#o}. It can only take permissions away from other "
     "users, as with 0o600; to copy a file without its mode, use shutil.copyfile"
 )
+
+NO_MODES_AT = "A handler can't create a file with a mode relative to `dir_fd`. Pass the whole path instead"
 
 ERRORS = {
     host_modes.Status.NOT_GRANTED: errno.EPERM,
@@ -105,7 +108,9 @@ def create_in_grant(path, real: str | None, mode: int, usual: int) -> bool:
     """Has the host create a file or a directory with `mode`. Returns False if it is left to the ordinary call."""
     if is_scratch(real):
         return False
-    if real is None or not only_restricts(mode, usual):
+    if real is None:
+        raise PermissionError(errno.EPERM, NO_MODES_AT, os.fspath(path))
+    if not only_restricts(mode, usual):
         raise refusal(path, mode)
     result = host_modes.create(real, mode, usual == DIRECTORY_MODE)
     if result in (host_modes.Status.DONE, host_modes.Status.NOT_GRANTED):
@@ -169,11 +174,28 @@ def remover(original, position: int):
     return call
 
 
+def mode_copier(original):
+    """Makes `shutil` see that its source is private on the host, which `stat` alone doesn't tell."""
+
+    def copy(src, dst, *, follow_symlinks=True):
+        status = os.stat(src, follow_symlinks=follow_symlinks)
+        if status.st_ino not in modes and not stat.S_ISLNK(status.st_mode) and (real := real_path(src)):
+            mode = host_modes.get(real)
+            usual = stat.S_IMODE(status.st_mode)
+            if mode is not None and not mode & stat.S_IROTH:
+                remember(status, (mode | stat.S_IRWXU) & usual)
+        return original(src, dst, follow_symlinks=follow_symlinks)
+
+    return copy
+
+
 def install() -> None:
     replacements = {os.chmod: chmod, os.open: opener(os.open), os.mkdir: directory_maker(os.mkdir)}
     replacements |= {function: remover(function, 0) for function in (os.remove, os.rmdir, os.unlink)}
     replacements |= {function: remover(function, 1) for function in (os.rename, os.replace)}
     for original, function in replacements.items():
         overlay.replace(original, staticmethod(functools.wraps(original)(function)))
+    shutil.copymode = functools.wraps(shutil.copymode)(mode_copier(shutil.copymode))
+    shutil.copystat = functools.wraps(shutil.copystat)(mode_copier(shutil.copystat))
     # By default, it ignores a mode that can't be set.
     tarfile.TarFile.errorlevel = 2

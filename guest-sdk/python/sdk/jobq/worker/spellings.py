@@ -14,29 +14,35 @@ MIN_PASSWORD_LENGTH = 4
 # The punctuation that each common URL encoder leaves unescaped.
 _UNESCAPED_IN_URLS = ["", "-_.", "-_.~", "-_.~/", "-_.*", "-_.~!*'()", "-_.~$&+=:@", "-_.~!*'();,/?:@&=+$#"]
 
+# The punctuation that a URL parser leaves unescaped in a password. It includes `%`, so escapes stay as they are.
+_UNESCAPED_IN_PASSWORDS = "!$%&'()*+,-._~"
+
+_PRIVATE_KEY = re.compile(r"-----BEGIN [^-]*PRIVATE KEY[^-]*-----(.*?)(?:-----END |\Z)", re.DOTALL)
 _PEM_BOUNDARY = re.compile(r"-----(BEGIN|END) .*-----")
 _URL = re.compile(r"[A-Za-z][A-Za-z0-9+.:-]*://(?P<authority>[^/?#]*)[^?#]*(\?(?P<query>[^#]*))?")
 
 
 def of_whole(value: str) -> set[str]:
-    """Returns the spellings from which the whole secret can be read."""
+    """Returns the spellings from which the whole secret, or a line of a private key, can be read."""
     if size_of(value) < MIN_SECRET_LENGTH:
         return set()
-    return {value, *_in_json(value), *_in_urls(value)}
+    key_lines = [line for key in _PRIVATE_KEY.findall(value) for line in _lines_of(key)]
+    wholes = [*_forms_of(value), *key_lines]
+    return {*wholes, *(text for whole in wholes for text in _in_json(whole)), *_in_urls(value)}
 
 
 def to_refuse(value: str) -> set[str]:
     """Returns the spellings of the secret and of its lines, which a step or a follow-up job must not contain."""
     if size_of(value) < MIN_SECRET_LENGTH:
         return set()
-    return _of_parts([value, *_lines_of(value)]).union(_in_urls(value))
+    return _of_parts([*_forms_of(value), *_lines_of(value)]).union(_in_urls(value))
 
 
 def to_redact(value: str) -> set[str]:
     """Returns the spellings of the secret, of its lines, and of its password if it is a URL."""
     if size_of(value) < MIN_PASSWORD_LENGTH:
         return set()
-    return _of_parts([value, *_lines_of(value), *_passwords_of(value)]).union(_in_urls(value))
+    return _of_parts([*_forms_of(value), *_lines_of(value), *_passwords_of(value)]).union(_in_urls(value))
 
 
 def _of_parts(parts: list[str]) -> set[str]:
@@ -62,14 +68,27 @@ def _lines_of(value: str) -> list[str]:
     return [line for line in lines if size_of(line) >= MIN_SECRET_LENGTH and not _PEM_BOUNDARY.fullmatch(line)]
 
 
+def _forms_of(value: str) -> list[str]:
+    """Returns the secret as it is and, if it is a URL, as a parser writes it."""
+    return [value, *(value.replace(written, _parsed(written)) for written in _written_passwords(value))]
+
+
 def _passwords_of(value: str) -> list[str]:
+    forms = [form for written in _written_passwords(value) for form in (written, unquote(written), _parsed(written))]
+    return [password for password in forms if size_of(password) >= MIN_PASSWORD_LENGTH]
+
+
+def _written_passwords(value: str) -> list[str]:
     url = _URL.match(value.strip())
     if url is None:
         return []
     credentials = url["authority"].rpartition("@")[0]
     written = [credentials.partition(":")[2], *re.findall(r"(?:^|&)password=([^&]*)", url["query"] or "")]
-    passwords = [*written, *map(unquote, written)]
-    return [password for password in passwords if size_of(password) >= MIN_PASSWORD_LENGTH]
+    return [password for password in written if password]
+
+
+def _parsed(password: str) -> str:
+    return "".join(_in_url(byte, _UNESCAPED_IN_PASSWORDS, "X") for byte in _utf8(password))
 
 
 def _in_json(plain: str) -> Iterator[str]:

@@ -5,7 +5,7 @@ use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use rustix::fs::{FileType, Mode, OFlags, fchmod, fstat, mkdirat, openat};
+use rustix::fs::{AtFlags, FileType, Mode, OFlags, fchmod, fstat, mkdirat, openat, statat};
 use rustix::io::Errno;
 use wasmtime::component::{HasSelf, Linker};
 
@@ -38,11 +38,12 @@ pub(in crate::imports) fn add_to_linker(linker: &mut Linker<Host>) -> wasmtime::
 struct Place {
     root: PathBuf,
     path: String,
+    is_writable: bool,
 }
 
 impl modes::Host for Host {
     async fn create(&mut self, path: String, mode: u16, is_directory: bool) -> wasmtime::Result<Status> {
-        let Some(place) = self.granted_place(&path) else { return Ok(Status::NotGranted) };
+        let Some(place) = self.writable_place(&path) else { return Ok(Status::NotGranted) };
         let charge = self.files.create()?;
         let call = self.begin_call("jobq:files/modes#create");
         let created = call.run(self.files.threads.run(move || place.create(mode, is_directory))).await??;
@@ -54,8 +55,14 @@ impl modes::Host for Host {
         Ok(status_of(created))
     }
 
+    async fn get(&mut self, path: String) -> wasmtime::Result<Option<u16>> {
+        let Some(place) = self.granted_place(&path).or_else(|| self.place_in_tmp(&path)) else { return Ok(None) };
+        let call = self.begin_call("jobq:files/modes#get");
+        Ok(call.run(self.files.threads.run(move || place.get())).await??.ok())
+    }
+
     async fn set(&mut self, path: String, mode: u16) -> wasmtime::Result<Status> {
-        let Some(place) = self.granted_place(&path).or_else(|| self.place_in_tmp(&path)) else {
+        let Some(place) = self.writable_place(&path).or_else(|| self.place_in_tmp(&path)) else {
             return Ok(Status::NotGranted);
         };
         let call = self.begin_call("jobq:files/modes#set");
@@ -64,6 +71,11 @@ impl modes::Host for Host {
 }
 
 impl Host {
+    /// The mode of the granted directory itself is the operator's.
+    fn writable_place(&self, path: &str) -> Option<Place> {
+        self.granted_place(path).filter(|place| place.is_writable && place.path != ".")
+    }
+
     fn granted_place(&self, path: &str) -> Option<Place> {
         if is_too_long(path.as_bytes(), MAX_DEPTH) || self.files.builtin.is_in_private_tmp(path, &self.dirs) {
             return None;
@@ -71,8 +83,7 @@ impl Host {
         let path = join("/", path);
         let containing = self.dirs.iter().filter_map(|dir| Some((dir, relative(&path, &dir.guest)?)));
         let (dir, inside) = containing.max_by_key(|(dir, _)| dir.guest.len())?;
-        // The mode of the granted directory itself is the operator's.
-        if dir.write && inside != "." { Some(Place { root: dir.host.clone(), path: inside.to_owned() }) } else { None }
+        Some(Place { root: dir.host.clone(), path: inside.to_owned(), is_writable: dir.write })
     }
 
     fn place_in_tmp(&self, path: &str) -> Option<Place> {
@@ -84,7 +95,7 @@ impl Host {
         if !self.files.builtin.is_in_private_tmp(&path, &self.dirs) {
             return None;
         }
-        Some(Place { root: self.files.tmp_path()?.to_owned(), path: inside.to_owned() })
+        Some(Place { root: self.files.tmp_path()?.to_owned(), path: inside.to_owned(), is_writable: true })
     }
 }
 
@@ -96,6 +107,12 @@ impl Place {
             return mkdirat(parent, name, mode);
         }
         openat(parent, name, OFlags::CREATE | OFlags::EXCL | OFlags::WRONLY | OFlags::CLOEXEC, mode).map(drop)
+    }
+
+    fn get(&self) -> Result<u16, Errno> {
+        let (parent, name) = self.open_parent()?;
+        let status = statat(parent, name, AtFlags::SYMLINK_NOFOLLOW)?;
+        Ok(status.st_mode as u16 & 0o777)
     }
 
     fn set(&self, mode: u16) -> Result<(), Errno> {

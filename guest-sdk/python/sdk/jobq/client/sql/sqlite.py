@@ -103,11 +103,12 @@ def guarding_transaction(connection: "Connection", statements: Statements, abort
         yield
     except ApiError:
         raise
-    except BaseException:
+    except BaseException as error:
         # If the connection is unusable, nothing can commit, and the first error says why.
         with suppress(connection.Error):
             if was_in_transaction and (statements.is_half_done or not connection.in_transaction):
                 abort(connection)
+                error.add_note("jobq: the transaction has lost rows, so roll it back. Its commit is not authorized")
             elif statements.is_half_done:
                 execute(connection, "ROLLBACK", {})
         raise
