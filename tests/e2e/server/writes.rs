@@ -162,7 +162,8 @@ fn the_jobs_of_a_filter_are_changed_together() {
     assert_eq!(retry_group(&group["fingerprint"]), 3);
     eventually("three dead jobs again", || dead().filter(|group| group["count"] == 3));
     let deleted = served.post("/v1/jobs/delete", r#"{"filter": {"type": "answers"}, "limit": 2}"#).json();
-    assert_eq!(deleted, json!({ "deleted": 2, "changed_meanwhile": 0, "kept": 0 }));
+    let left = json!({ "other_states": {}, "over_limit": 1 });
+    assert_eq!(deleted, json!({ "deleted": 2, "changed_meanwhile": 0, "kept": 0, "left": left }));
     let cancelled = served.post("/v1/jobs/cancel", r#"{"filter": {"tag": {}, "type": "echo"}}"#).json();
     assert_eq!(cancelled, json!({ "cancelled": 1, "changed_meanwhile": 0 }));
     assert_eq!(served.get(&format!("/v1/jobs/{waiting}"))["status"], "cancelled");

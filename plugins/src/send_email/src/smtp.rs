@@ -399,7 +399,7 @@ mod tests {
         let Err(Error::Retry(message)) = send(connection, Some(&login), &mail(&["a@example.org"])) else {
             panic!("sent")
         };
-        assert_eq!(message, "the mail server offers no AUTH PLAIN");
+        assert_eq!(message, "the mail server offers no AUTH PLAIN".into());
         assert_eq!(serving.join().unwrap(), "EHLO example.com\r\n");
     }
 
