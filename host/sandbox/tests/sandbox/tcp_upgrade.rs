@@ -92,7 +92,7 @@ async fn after_an_upgrade_the_same_streams_carry_plaintext() {
 #[test]
 async fn a_certificate_that_is_not_trusted_closes_the_connection() {
     for (acceptor, text) in [
-        (acceptor(&issuer("another authority"), "localhost", false, &[]), "set SSL_CERT_FILE"),
+        (acceptor(&issuer("another authority"), "localhost", false, &[]), "variable SSL_CERT_FILE"),
         (acceptor(&AUTHORITY, "localhost", true, &[]), "it has expired"),
         (acceptor(&AUTHORITY, "other.test", false, &[]), "it was issued for another name"),
     ] {
