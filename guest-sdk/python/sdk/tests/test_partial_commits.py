@@ -4,13 +4,12 @@ import asyncio
 import sqlite3
 import threading
 from collections.abc import Awaitable, Callable
-from contextlib import closing, suppress
+from contextlib import closing
 from typing import Any
 
 import aiosqlite
 import psycopg
 from sqlalchemy import NullPool, text
-from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import create_async_engine
 
 from jobq import AsyncClient, NewJob
@@ -61,6 +60,10 @@ class SqliteTest(DaemonTest):
         return aiosqlite.connect(
             self.database, timeout=WAIT_TIMEOUT, isolation_level=None if autocommit else "DEFERRED"
         )
+
+    def async_urls(self) -> list[str]:
+        """For each of SQLAlchemy's asynchronous drivers."""
+        return [f"sqlite+aiosqlite:///{self.database}?timeout={WAIT_TIMEOUT}"]
 
     def take_committed(self) -> tuple[int, int]:
         """Deletes the orders and the jobs of the batch, and returns how many there were."""
@@ -123,28 +126,25 @@ class SqliteTest(DaemonTest):
             db.commit()
         self.assertEqual(self.take_committed(), (len(inserted), 0))
 
-    def test_a_failure_beside_other_tasks_of_sqlalchemy_commits_all_of_their_rows_or_fails(self) -> None:
-        async def run() -> int:
-            is_postgres = "://" in self.database
-            url = self.database.replace(":", "+asyncpg:", 1) if is_postgres else f"sqlite+aiosqlite:///{self.database}"
-            async with create_async_engine(url, poolclass=NullPool).connect() as db:
+    def test_a_failure_spares_the_rows_of_other_tasks_of_sqlalchemy(self) -> None:
+        async def run(url: str, **options: str) -> None:
+            async with create_async_engine(url, poolclass=NullPool, **options).connect() as db:
                 await db.execute(text("SELECT 1"))
                 await fail_beside_inserts(db, lambda sql: db.execute(text(sql)))
-                with suppress(DBAPIError):
-                    await db.commit()
-                    return ROWS
-            return 0
+                await db.commit()
 
-        expected = asyncio.run(run())
-        self.assertEqual(self.take_committed(), (expected, 0))
+        for url in self.async_urls():
+            for options in ({}, {"isolation_level": "AUTOCOMMIT"}):
+                with self.subTest(url=url, **options):
+                    asyncio.run(run(url, **options))
+                    self.assertEqual(self.take_committed(), (ROWS, 0))
 
     def test_a_failed_call_adds_nothing_with_any_library(self) -> None:
         for name in self.libraries:
             with self.subTest(name), connect(name, self.database) as db:
                 with self.assertRaisesRegex(Exception, "the trigger has failed"):
                     db.enqueue_many(*FAILING_BATCH)
-                with suppress(DBAPIError):
-                    db.end("commit")
+                db.end("commit")
             self.assertEqual(self.take_committed(), (0, 0))
 
     def test_the_commit_fails_after_sqlite_has_rolled_back(self) -> None:
@@ -188,6 +188,9 @@ class PostgresTest(SqliteTest):
 
     def open_async(self, autocommit: bool) -> Any:
         return psycopg.AsyncConnection.connect(self.database, autocommit=autocommit)
+
+    def async_urls(self) -> list[str]:
+        return [self.database.replace(":", f"+{driver}:", 1) for driver in ("asyncpg", "psycopg")]
 
     def test_a_failure_spares_the_rows_of_other_threads(self) -> None:
         db = self.open(autocommit=False)

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any, TypeVar, cast
 from weakref import WeakValueDictionary
 
-from . import after_commit, psycopg_lock, sqlite
+from . import after_commit, driver_lock, sqlite
 from .statements import Dialect, Rows, Script, Statements, Table
 
 T = TypeVar("T")
@@ -31,7 +31,7 @@ def run(connection: Any, table: Table, write: Write[T]) -> T:
         with _thread_locks.setdefault(id(connection), threading.RLock()):
             return _run_on_sqlite(connection, partial(sqlite.execute, connection), statements, write)
     if "psycopg.Connection" in classes:
-        with psycopg_lock.holding(connection):
+        with driver_lock.holding(connection, "lock"):
             return _run_blocking(write(Statements("postgresql", table)), partial(_psycopg, connection))
     if classes & {"django.BaseDatabaseWrapper", "django.ConnectionProxy"}:
         return _run_with_django(connection, table, write)
@@ -64,7 +64,7 @@ async def _run_async(connection: Any, table: Table, write: Write[T]) -> T:
             connection, lambda raw: _run_on_sqlite(raw, partial(sqlite.execute, raw), statements, write)
         )
     if "psycopg.AsyncConnection" in classes:
-        async with psycopg_lock.holding_async(connection):
+        async with driver_lock.holding_async(connection, "lock"):
             return await _run_script(write(Statements("postgresql", table)), partial(_psycopg_async, connection))
     if classes & {"asyncpg.Connection", "asyncpg.PoolConnectionProxy"}:
         # asyncpg refuses another task's statement while one is running, and the next one starts without a pause.
@@ -100,7 +100,8 @@ def _run_with_sqlalchemy(connection: Any, session: Any, table: Table, write: Wri
     """Also takes the blocking side of an asynchronous connection, inside `run_sync`. `session` may be `None`."""
     execute = partial(_sqlalchemy, connection)
     if _dialect(connection.dialect.name) == "postgresql":
-        return _run_blocking(write(Statements("postgresql", table, is_shared=connection.dialect.is_async)), execute)
+        call = partial(_run_blocking, write(Statements("postgresql", table)), execute)
+        return _excluding_other_tasks(connection, call) if connection.dialect.is_async else call()
 
     statements = Statements("sqlite", table)
     dbapi = connection.connection.dbapi_connection
@@ -133,6 +134,21 @@ def _run_with_sqlalchemy(connection: Any, session: Any, table: Table, write: Wri
     finally:
         if is_closed:
             connection.invalidate()
+
+
+def _excluding_other_tasks(connection: Any, call: Callable[[], T]) -> T:
+    """Takes the blocking side of an asynchronous SQLAlchemy connection to PostgreSQL."""
+    from sqlalchemy.util import greenlet_spawn
+
+    adapter = connection.connection.dbapi_connection
+
+    async def call_with_lock(driver: Any) -> T:
+        is_psycopg = "psycopg.AsyncConnection" in _classes(driver)
+        owner, attribute = (driver, "lock") if is_psycopg else (adapter, "_execute_mutex")
+        async with driver_lock.holding_async(owner, attribute):
+            return await greenlet_spawn(call)
+
+    return cast(T, adapter.run_async(call_with_lock))
 
 
 async def _on_thread_of(connection: Any, function: Callable[[Any], T]) -> T:

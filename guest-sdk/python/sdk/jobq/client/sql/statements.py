@@ -1,7 +1,6 @@
 """The SQL for jobs and signals, without I/O: generators yield each statement, and are sent the rows it returns."""
 
 import re
-import uuid
 from collections.abc import Generator, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, TypeVar
@@ -58,7 +57,7 @@ class Table:
 
 class Statements:
     def __init__(self, dialect: Dialect, table: Table, is_shared: bool = False) -> None:
-        """Serves one call. `is_shared` is whether other threads or tasks may use the connection during that call."""
+        """Serves one call. `is_shared` is whether other threads may use the SQLite connection during that call."""
         self._is_sqlite = dialect == "sqlite"
         self._is_shared = is_shared
         self._added_ids: list[str] = []
@@ -118,9 +117,6 @@ class Statements:
             # be the outermost transaction, and releasing it would commit.
             yield from self._write_nothing()
         elif (yield from _is_in_postgres_transaction()):
-            if self._is_shared:
-                # The rollback also undoes what other tasks have run, so the rest must not be committed.
-                rollback.append(_failing_commit())
             # A leftover savepoint is harmless, but rolling back to a missing one would abort the caller's transaction.
             cleanup = []
         else:
@@ -139,7 +135,7 @@ class Statements:
             if isinstance(error, ApiError):
                 undo = [commit]
             try:
-                if self._is_sqlite and self._is_shared and undo is rollback:
+                if self._is_shared and undo is rollback:
                     yield from self._delete_added(error)
                 else:
                     for statement in undo:
@@ -335,15 +331,6 @@ def _is_in_postgres_transaction() -> Script[bool]:
     yield "SELECT set_config('jobq.in_transaction', 'yes', true)", {}
     rows = yield "SELECT current_setting('jobq.in_transaction', true)", {}
     return bool(rows[0][0] == "yes")
-
-
-def _failing_commit() -> str:
-    """Returns a statement that makes PostgreSQL's commit fail, because a commit runs the query of each held cursor.
-
-    Leaving the transaction aborted wouldn't do, because most drivers then report a commit as successful.
-    """
-    failing = "SELECT CAST(concat('jobq: a call has failed, so roll back') AS integer)"
-    return f"DECLARE jobq_{uuid.uuid4().hex} CURSOR WITH HOLD FOR {failing}"
 
 
 def _signal_refusal(error: Exception, name: str) -> ApiError | None:

@@ -1,7 +1,7 @@
-"""Keeps other threads and tasks off a psycopg connection for a whole call.
+"""Keeps other threads and tasks off a PostgreSQL connection for a whole call.
 
-psycopg takes the connection's `lock` around each statement, commit and rollback. The lock isn't reentrant, so while a
-call holds it, the connection has a stand-in that lets the call's own statements pass.
+psycopg, and SQLAlchemy's adapter for asyncpg, take a lock around each statement. The lock isn't reentrant, so while a
+call holds it, its attribute has a stand-in that lets the call's own statements pass.
 """
 
 import asyncio
@@ -35,29 +35,29 @@ class _HeldLock:
 
 
 @contextmanager
-def holding(connection: Any) -> Iterator[None]:
-    lock = _original_lock(connection)
-    with lock, _standing_in(connection, _HeldLock(lock, threading.get_ident)):
+def holding(owner: Any, attribute: str) -> Iterator[None]:
+    lock = _original_lock(owner, attribute)
+    with lock, _standing_in(owner, attribute, _HeldLock(lock, threading.get_ident)):
         yield
 
 
 @asynccontextmanager
-async def holding_async(connection: Any) -> AsyncIterator[None]:
-    lock = _original_lock(connection)
+async def holding_async(owner: Any, attribute: str) -> AsyncIterator[None]:
+    lock = _original_lock(owner, attribute)
     async with lock:
-        with _standing_in(connection, _HeldLock(lock, asyncio.current_task)):
+        with _standing_in(owner, attribute, _HeldLock(lock, asyncio.current_task)):
             yield
 
 
-def _original_lock(connection: Any) -> Any:
-    lock = connection.lock
+def _original_lock(owner: Any, attribute: str) -> Any:
+    lock = getattr(owner, attribute)
     return lock.original if isinstance(lock, _HeldLock) else lock
 
 
 @contextmanager
-def _standing_in(connection: Any, held: _HeldLock) -> Iterator[None]:
+def _standing_in(owner: Any, attribute: str, held: _HeldLock) -> Iterator[None]:
     try:
-        connection.lock = held
+        setattr(owner, attribute, held)
         yield
     finally:
-        connection.lock = held.original
+        setattr(owner, attribute, held.original)
