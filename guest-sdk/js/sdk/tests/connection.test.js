@@ -217,6 +217,31 @@ describe('better-sqlite3', () => {
 
   commonTests(() => ({ daemon, connection, execute: (sql) => connection.exec(sql) }))
 
+  for (const foreignKeys of ['ON', 'OFF']) {
+    test(`nothing is committed after SQLite has rolled back, with foreign keys ${foreignKeys}`, (t) => {
+      const db = new Database(connection.name, { timeout: WAIT_TIMEOUT })
+      t.after(() => db.close())
+      db.exec(`PRAGMA foreign_keys = ${foreignKeys};
+        CREATE TEMP TRIGGER roll_back BEFORE INSERT ON jobs WHEN new.type = 'failing'
+        BEGIN SELECT RAISE(ROLLBACK, 'the trigger has failed'); END`)
+      const type = `lost-${foreignKeys}`
+      const add = db.prepare('INSERT INTO jobs (type) VALUES (?)')
+      const fail = () => assert.throws(() => offline.enqueue('failing', {}, { connection: db }), /the trigger has failed/)
+      fail()
+      assert.equal(db.inTransaction, false)
+
+      const carryOn = db.transaction(() => {
+        add.run(type)
+        fail()
+        add.run(type)
+      })
+      assert.throws(carryOn.immediate, foreignKeys === 'ON' ? /FOREIGN KEY/ : /readonly/)
+      if (foreignKeys === 'OFF') db.pragma('query_only = OFF')
+      add.run(type)
+      assert.equal(connection.prepare('SELECT count(*) FROM jobs WHERE type = ?').pluck().get(type), 1)
+    })
+  }
+
   test('results and errors are synchronous, and no daemon is needed', async () => {
     await daemon.kill()
     const add = connection.transaction((/** @type {unknown[]} */ payloads) =>

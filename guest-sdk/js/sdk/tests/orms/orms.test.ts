@@ -152,6 +152,35 @@ function ormTests(fixture: () => Fixture, open: (address: string) => Application
     assert.deepEqual(parents.map(({ id }: any) => id).sort(), [earlier.id, first.id].sort())
   })
 
+  test('each of several jobs has the options and the key that it would have alone', async () => {
+    const held = await client.enqueue('work', {}, { key: randomUUID() })
+    const { key: heldKey } = await client.get(held.id)
+    const key = `${randomUUID()} ${AWKWARD}`
+    const options = {
+      at: new Date('2100-01-02T03:04:05.678Z'), startWithin: '1d', priority: -5, maxAttempts: 7, timeout: '90s',
+      group: AWKWARD, tags: { text: AWKWARD }, traceparent: `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01`,
+    } as const
+    const jobs = [
+      { type: 'work', payload: AWKWARD, ...options },
+      { type: 'work', key: heldKey!, ref: 'held' },
+      { type: 'work', key, uniqueFor: '1h', after: ['held', held.id] },
+      { type: 'work', key },
+      { type: 'other', key },
+    ] as const
+    const [alone, added] = await app.transaction<[Enqueued, Enqueued[]]>(function* (connection) {
+      return [
+        yield offline.enqueue('work', AWKWARD, { ...options, connection }),
+        yield offline.enqueueMany(jobs as any, { connection }),
+      ]
+    })
+    assert.deepEqual(added.map((job) => job.added), [true, false, true, false, true])
+    assert.deepEqual([added[1].id, added[3].id], [held.id, added[2].id])
+    const [expected, first, child] = await Promise.all([alone, added[0], added[2]].map(({ id }) => client.get(id)))
+    assert.deepEqual({ ...first.raw, id: null, created_at: null }, { ...expected.raw, id: null, created_at: null })
+    assert.deepEqual([child.key, child.raw.parents.map(({ id }: any) => id)], [key, [held.id]])
+    assert.ok(child.raw.unique_until)
+  })
+
   test('the first signal of a name wins', async () => {
     const key = randomUUID()
     const { id } = await client.enqueue('work', {}, { key })
@@ -271,10 +300,11 @@ function sqliteTests(fixture: () => Fixture, open: (address: string) => Applicat
   })
 
   /** Returns a connection to the database, which has these triggers until the end of the test. */
-  function withTriggers(t: TestContext, triggers: Record<string, string>) {
+  function withTriggers(t: TestContext, triggers: Record<string, string>, action = 'ABORT') {
     const owner = new Database(fixture().address, { timeout: WAIT_TIMEOUT })
+    const raise = action === 'IGNORE' ? action : `${action}, 'the trigger has failed'`
     for (const [name, event] of Object.entries(triggers)) {
-      owner.exec(`CREATE TRIGGER ${name} ${event} BEGIN SELECT RAISE(ABORT, 'the trigger has failed'); END`)
+      owner.exec(`CREATE TRIGGER ${name} ${event} BEGIN SELECT RAISE(${raise}); END`)
       t.after(() => owner.exec(`DROP TRIGGER ${name}`))
     }
     t.after(() => owner.close())
@@ -305,16 +335,103 @@ function sqliteTests(fixture: () => Fixture, open: (address: string) => Applicat
     for (const order of orders) assert.equal(await fixture().hasOrder(order), true)
   })
 
-  test('the commit fails if a call cannot be undone', async (t) => {
-    const owner = withTriggers(t, { failing, keeping: "BEFORE DELETE ON jobs WHEN old.type = 'kept'" })
+  for (const action of ['ABORT', 'FAIL', 'IGNORE']) {
+    test(`a call adds nothing if a trigger raises ${action}`, async (t) => {
+      const owner = withTriggers(t, { failing }, action)
+      const app = open(fixture().address)
+      t.after(() => app.close())
+      const order = randomUUID()
+      await app.transaction(function* (connection, addOrder) {
+        yield* errorOf(() => offline.enqueueMany([{ type: 'undone' }, { type: 'failing' }], { connection }))
+        yield addOrder(order)
+      })
+      assert.deepEqual(owner.prepare("SELECT id FROM jobs WHERE type = 'undone'").all(), [])
+      assert.equal(await fixture().hasOrder(order), true)
+    })
+  }
+
+  test('a commit during a call has all of its rows or none', { skip: isSynchronous }, async (t) => {
+    const owner = withTriggers(t, {})
+    const count = owner.prepare(`SELECT count(DISTINCT seq), count(parent)
+      FROM jobs LEFT JOIN jobs__after USING (seq) WHERE type = ?`)
+    // The application commits one statement later each time, until the call has had enough time.
+    for (let statements = 0, isAdded = false; !isAdded; statements++) {
+      // The first call on a connection has more statements than the others.
+      const app = open(fixture().address)
+      t.after(() => app.close())
+      const type = randomUUID()
+      const jobs = [{ type, ref: 'first' }, { type, after: ['first'] }, { type, after: ['first'] }]
+      let adding: Promise<boolean> | undefined
+      await app.transaction(function* (connection: any) {
+        adding = Promise.resolve(offline.enqueueMany(jobs, { connection })).then(() => true, () => false)
+        for (let n = 0; n < statements; n++) yield driverOf(connection).run({ text: 'SELECT 1' }, 'sqlite')
+      })
+      isAdded = (await adding)!
+      assert.deepEqual(count.raw().get(type), isAdded ? [3, 2] : [0, 0])
+    }
+  })
+
+  test('calls that run beside each other agree on the holders of their keys', { skip: isSynchronous }, async (t) => {
     const app = open(fixture().address)
     t.after(() => app.close())
-    const committing = app.transaction(function* (connection) {
-      yield* errorOf(() => offline.enqueueMany([{ type: 'kept' }, { type: 'failing' }], { connection }))
+    const [a, b, c] = Array.from({ length: 3 }, () => ({ type: 'work', key: randomUUID() }))
+    const [first, second] = await app.transaction<Enqueued[][]>(function* (connection: any) {
+      return yield Promise.all([[a, b], [c, b]].map((jobs) => offline.enqueueMany(jobs, { connection })))
+    })
+    assert.equal(first[1].id, second[1].id)
+    assert.equal([...first, ...second].filter(({ added }) => added).length, 3)
+  })
+
+  // Prisma runs other tasks' statements before the client can learn of the error.
+  const skipBeside = isSynchronous || open === ON_SQLITE.Prisma
+  test('nothing is committed beside a call for which SQLite rolls back', { skip: skipBeside }, async (t) => {
+    withTriggers(t, { failing }, 'ROLLBACK')
+    const app = open(fixture().address)
+    t.after(() => app.close())
+    const orders: string[] = []
+    let tasks: Promise<unknown> | undefined
+    const committing = app.transaction(function* (connection: any, addOrder) {
+      async function addOrders() {
+        while (orders.length < 100) await addOrder(orders[orders.push(randomUUID()) - 1])
+      }
+      yield (tasks = Promise.allSettled([offline.enqueue('failing', {}, { connection }), addOrders()]))
     })
     await assert.rejects(committing)
-    assert.deepEqual(owner.prepare("SELECT id FROM jobs WHERE type = 'kept'").all(), [])
+    await tasks
+    for (const order of orders) assert.equal(await fixture().hasOrder(order), false)
   })
+
+  for (const isNested of [false, true]) {
+    const where = isNested ? 'a nested transaction' : 'a transaction'
+    const skip = isNested && open === ON_SQLITE.Kysely
+
+    test(`nothing is committed after SQLite has rolled back ${where}`, { skip }, async (t) => {
+      withTriggers(t, { failing }, 'ROLLBACK')
+      const app = open(fixture().address)
+      t.after(() => app.close())
+      for (const call of [
+        (connection: any) => offline.enqueue('failing', {}, { connection }),
+        (connection: any) => offline.enqueueMany([{ type: 'work' }, { type: 'failing' }], { connection }),
+      ]) {
+        const [before, after, next] = [randomUUID(), randomUUID(), randomUUID()]
+        const ended = Promise.withResolvers<void>()
+        const committing = app.transaction(function* (connection: any, addOrder) {
+          try {
+            yield addOrder(before)
+            yield* errorOf(() => (isNested ? (connection.$transaction ?? connection.transaction).call(connection, call) : call(connection)))
+            yield addOrder(after)
+          } finally {
+            ended.resolve()
+          }
+        })
+        await Promise.all([assert.rejects(committing), ended.promise])
+        await app.transaction(function* (_, addOrder) {
+          yield addOrder(next)
+        })
+        assert.deepEqual(await Promise.all([before, after, next].map(fixture().hasOrder)), [false, false, true])
+      }
+    })
+  }
 }
 
 for (const [database, start, orms] of [

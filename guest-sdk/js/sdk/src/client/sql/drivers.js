@@ -2,6 +2,10 @@
 
 import { setImmediate } from 'node:timers/promises'
 
+import { guardDatabase, guardKnex, guardPrisma } from './lost-transaction.js'
+
+/** @import { Guard } from './lost-transaction.js' */
+
 /**
  * Its text has `?` for each value.
  * @typedef {{ text: string, values?: unknown[], needsLiterals?: boolean, returnsNothing?: boolean }} Statement
@@ -17,6 +21,7 @@ import { setImmediate } from 'node:timers/promises'
  * @property {<T>(body: () => T) => T} [atomically] runs several statements in a transaction or savepoint
  * @property {object} connection what the application has passed
  * @property {() => Underlying | Promise<Underlying>} [underlying] only for SQLite
+ * @property {Guard} [guard] matters only for SQLite
  */
 
 /**
@@ -56,6 +61,7 @@ import { setImmediate } from 'node:timers/promises'
  *   isTransaction(tx: any): boolean,
  *   query(tx: any, sql: string, returnsNothing?: boolean): any,
  *   underlying?(tx: any): Underlying | Promise<Underlying>,
+ *   guard?(tx: any): Guard | undefined,
  * }[]}
  */
 const ORMS = [
@@ -65,6 +71,7 @@ const ORMS = [
     isTransaction: (tx) => !tx.$connect,
     query: queryWithPrisma,
     underlying: beneathPrisma,
+    guard: (tx) => guardPrisma(tx, (sql) => queryWithPrisma(tx, sql)),
   },
   // Kysely
   {
@@ -79,6 +86,7 @@ const ORMS = [
     isTransaction: (tx) => tx.isTransaction,
     query: (tx, sql) => tx.raw(sql),
     underlying: async (tx) => beneath(tx, await tx.client?.acquireConnection?.()),
+    guard: guardKnex,
   },
   // Drizzle on PostgreSQL, and on SQLite
   { method: 'execute', isTransaction: (tx) => 'rollback' in tx, query: (tx, sql) => tx.execute(sql) },
@@ -87,6 +95,7 @@ const ORMS = [
     isTransaction: (tx) => 'rollback' in tx,
     query: (tx, sql, returnsNothing) => (returnsNothing ? tx.run(sql) : tx.all(sql)),
     underlying: (tx) => beneath(tx, tx.session?.client),
+    guard: (tx) => (isSqlite(tx.session?.client) ? guardDatabase(tx.session.client) : undefined),
   },
 ]
 
@@ -138,6 +147,7 @@ export function driverOf(connection) {
     isSynchronous: !isAsynchronous(connection),
     run: ormRunner((sql, returnsNothing) => orm.query(connection, sql, returnsNothing)),
     underlying: () => orm.underlying?.(connection) ?? { identity: connection },
+    guard: orm.guard?.(connection),
   }
 }
 
@@ -181,6 +191,7 @@ const sqliteDriver = (database) => ({
   // Inside the caller's transaction, this is a savepoint.
   atomically: (body) => database.transaction(body).immediate(),
   underlying: () => beneath(database, database),
+  guard: guardDatabase(database),
 })
 
 /** @type {(client: any) => Driver} */

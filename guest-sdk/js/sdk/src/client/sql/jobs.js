@@ -1,16 +1,24 @@
 // The SQL that enqueues jobs.
 
-import { randomUUID } from 'node:crypto'
+import { randomUUID, randomUUIDv7 } from 'node:crypto'
 
 import { JobqError } from '../../errors.js'
 import { milliseconds } from '../../values/duration.js'
 import { refusal } from '../refusals.js'
-import { explain, transactionId } from './script.js'
+import { databaseError, explain, transactionId } from './script.js'
+import { insertBatch } from './sqlite-batch.js'
+import { lock } from './sqlite.js'
 
 /** @import { EncodedJob } from '../../values/new-job.js' */
 /** @import { Enqueued } from '../client.js' */
 /** @import { Statement } from './drivers.js' */
 /** @import { Dialect, Script } from './script.js' */
+/** @import { Row } from './sqlite-batch.js' */
+
+/**
+ * The SQL expression for each column that a job sets.
+ * @typedef {Record<string, Required<Pick<Statement, 'text' | 'values'>>>} Columns
+ */
 
 /** The range of time columns, in milliseconds since 1970. */
 const [EARLIEST, LATEST] = [1e12, 1e14 - 1]
@@ -32,9 +40,9 @@ export function* addJobs(dialect, jobs) {
   const isOneWrite = jobs.length <= 1 && jobs.every(({ parents }) => parents.length === 0)
   try {
     if (dialect.isPostgres && !isOneWrite) return yield* addInOneTransaction(dialect, jobs)
+    if (!isOneWrite && !dialect.isAtomic) return yield* addInOneStatement(dialect, jobs)
     yield* checkParents(dialect, jobs)
-    if (isOneWrite || dialect.isAtomic) return yield* addAll(dialect, jobs, 'true')
-    return yield* addOrDelete(dialect, jobs)
+    return yield* addAll(dialect, jobs, 'true')
   } catch (error) {
     const grants =
       `INSERT on the job's columns and SELECT (id, type, status, unique_key, unique_until) on ` +
@@ -44,38 +52,63 @@ export function* addJobs(dialect, jobs) {
 }
 
 /**
- * SQLite undoes only the statement that has failed, so this deletes the jobs of the earlier ones.
+ * An ORM on SQLite can commit between any two statements, so this reads all that it needs first, and writes once.
  * @param {Dialect} dialect
  * @param {EncodedJob[]} jobs
  * @returns {Script<Enqueued[]>}
  */
-function* addOrDelete(dialect, jobs) {
-  /** @type {Enqueued[]} */
-  const results = []
-  try {
-    return yield* addAll(dialect, jobs, 'true', results)
-  } catch (error) {
+function* addInOneStatement(dialect, jobs) {
+  yield* lock(dialect)
+  yield* checkParents(dialect, jobs)
+  let plan = yield* planRows(dialect, jobs)
+  while (plan.rows.length > 0) {
     try {
-      for (const { id } of results.filter(({ added }) => added).reverse()) {
-        yield { text: `DELETE FROM ${dialect.table()} WHERE id = ? RETURNING 1`, values: [id] }
-      }
-    } catch {
-      yield* rollBack()
+      yield* insertBatch(dialect, plan.rows)
+      break
+    } catch (error) {
+      if (!/UNIQUE constraint failed: \w+\.unique_key/.test(databaseError(error).message)) throw error
+      // Another task of this transaction has taken a key since it was read.
+      const next = yield* planRows(dialect, jobs)
+      if (next.rows.length >= plan.rows.length) throw error
+      plan = next
     }
-    throw error
   }
+  return plan.results
 }
 
 /**
- * Ends the caller's transaction, so that its commit fails.
- * @returns {Script<void>}
+ * Finds the holder of each key, and gives the other jobs an id. It writes nothing.
+ * @param {Dialect} dialect
+ * @param {EncodedJob[]} jobs
+ * @returns {Script<{ rows: Row[], results: Enqueued[] }>}
  */
-function* rollBack() {
-  try {
-    yield { text: 'ROLLBACK', returnsNothing: true }
-  } catch {
-    // The transaction is already gone, and the first error says why.
+function* planRows(dialect, jobs) {
+  /** @type {Row[]} */
+  const rows = []
+  /** @type {Enqueued[]} */
+  const results = []
+  /** @type {Map<string | undefined, string>} */
+  const idsByRef = new Map()
+  /** @type {Map<string, string>} */
+  const idsByKey = new Map()
+  for (const job of jobs) {
+    const newId = randomUUIDv7()
+    /** @type {string} */
+    let id = newId
+    if (job.options.key != null) {
+      const key = `${job.type} ${job.options.key}`
+      id = idsByKey.get(key) ?? (yield holderOf(dialect, job))[0]?.id ?? newId
+      idsByKey.set(key, id)
+    }
+    const added = id === newId
+    if (added) {
+      const parents = job.parents.map(({ name, anyEnd }) => ({ id: idsByRef.get(name) ?? name, anyEnd }))
+      rows.push({ id, columns: columnsOf(dialect, job), parents })
+    }
+    results.push({ id, added, replaced: false })
+    idsByRef.set(job.options.ref, id)
   }
+  return { rows, results }
 }
 
 /**
@@ -123,10 +156,11 @@ function* checkTransaction(id) {
  * @param {Dialect} dialect
  * @param {EncodedJob[]} jobs
  * @param {string} guard a condition without which no job is inserted
- * @param {Enqueued[]} [results] gets the outcome of each job as soon as its row is written
  * @returns {Script<Enqueued[]>}
  */
-function* addAll(dialect, jobs, guard, results = []) {
+function* addAll(dialect, jobs, guard) {
+  /** @type {Enqueued[]} */
+  const results = []
   /** @type {Map<string | undefined, string>} */
   const idsByRef = new Map()
   for (const job of jobs) {
@@ -174,8 +208,13 @@ function* checkParents(dialect, jobs) {
 function* addJob(dialect, job, guard) {
   const { key } = job.options
   const holder = holderOf(dialect, job)
-  const insert = insertOf(dialect, job)
-  insert.text += ` WHERE ${guard}`
+  const columns = columnsOf(dialect, job)
+  const expressions = Object.values(columns)
+  const insert = {
+    text: `INSERT INTO ${dialect.table()} (${Object.keys(columns)})
+      SELECT ${expressions.map(({ text }) => text)} WHERE ${guard}`,
+    values: expressions.flatMap(({ values }) => values),
+  }
   if (key != null) {
     insert.text += ` AND NOT EXISTS (${holder.text})
       ON CONFLICT (type, unique_key) WHERE unique_key IS NOT NULL AND ${UNFINISHED} DO NOTHING`
@@ -208,9 +247,9 @@ function holderOf({ table, now, time }, { type, options: { key } }) {
  * Names only the columns that the job sets, because a role may lack the right to insert others.
  * @param {Dialect} dialect
  * @param {EncodedJob} job
- * @returns {Statement & { values: unknown[] }}
+ * @returns {Columns}
  */
-function insertOf({ table, now, time, greatest, least }, { type, payload, options }) {
+function columnsOf({ table, now, time, greatest, least }, { type, payload, options }) {
   const { at, timeout, startWithin, uniqueFor, tags } = options
   const due = at != null ? `${Math.max(at.getTime(), EARLIEST)}` : `${now} + ${milliseconds(options.in ?? 0)}`
   const instants = Object.entries({
@@ -229,10 +268,8 @@ function insertOf({ table, now, time, greatest, least }, { type, payload, option
     tags: tags && JSON.stringify(tags) !== '{}' ? JSON.stringify(tags) : null,
     traceparent: options.traceparent,
   }).filter(([, value]) => value != null)
-  const columns = [...parameters, ...instants].map(([column]) => column)
-  const values = [...parameters.map(() => '?'), ...instants.map(([, at]) => time(`${least}(${at}, ${LATEST})`))]
-  return {
-    text: `INSERT INTO ${table()} (${columns}) SELECT ${values}`,
-    values: parameters.map(([, value]) => value),
-  }
+  return Object.fromEntries([
+    ...parameters.map(([column, value]) => [column, { text: '?', values: [value] }]),
+    ...instants.map(([column, at]) => [column, { text: time(`${least}(${at}, ${LATEST})`), values: [] }]),
+  ])
 }

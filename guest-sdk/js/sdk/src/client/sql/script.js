@@ -1,7 +1,7 @@
 // A script is a generator that yields statements and receives their rows, so that synchronous and asynchronous drivers
 // share it. This module runs scripts, and hides the differences between the databases from them.
 
-import { JobqError } from '../../errors.js'
+import { ApiError, JobqError } from '../../errors.js'
 import { checkSqlite } from './sqlite.js'
 
 /** @import { Database, Driver, Statement } from './drivers.js' */
@@ -71,39 +71,18 @@ export function runScript(driver, queue, createScript) {
   }
 
   function* main() {
-    const dialect = yield* prepare()
-    const script = createScript(dialect)
-    return yield* dialect.isPostgres ? script : inTurn(driver.connection, script)
+    return yield* createScript(yield* prepare())
   }
 
-  if (driver.atomically === undefined) return advance(main())
-  // Such a driver is synchronous. A connection is easier to correct outside the transaction that it starts.
-  const dialect = /** @type {Dialect} */ (advance(prepare()))
-  return driver.atomically(() => advance(createScript(dialect)))
-}
-
-/** The end of the latest call in each transaction that has an unfinished one. @type {WeakMap<object, Promise<[]>>} */
-const latestCalls = new WeakMap()
-
-/**
- * Runs the calls of a transaction one at a time, so that none relies on a job that another one is about to undo.
- * @template Result
- * @param {object} transaction
- * @param {Script<Result>} script
- * @returns {Script<Result>}
- */
-function* inTurn(transaction, script) {
-  const previous = latestCalls.get(transaction)
-  /** @type {PromiseWithResolvers<[]>} */
-  const { promise, resolve } = Promise.withResolvers()
-  latestCalls.set(transaction, promise)
-  try {
-    if (previous) yield previous
-    return yield* script
-  } finally {
-    if (latestCalls.get(transaction) === promise) latestCalls.delete(transaction)
-    resolve([])
+  function run() {
+    if (driver.atomically === undefined) return advance(main())
+    // Such a driver is synchronous. A connection is easier to correct outside the transaction that it starts.
+    const dialect = /** @type {Dialect} */ (advance(prepare()))
+    return driver.atomically(() => advance(createScript(dialect)))
   }
+
+  if (driver.guard === undefined) return run()
+  return driver.guard(run, (error) => database === 'sqlite' && !(error instanceof ApiError))
 }
 
 /**

@@ -55,7 +55,7 @@ function hasWalResetBug(version) {
  */
 function* checkSynchronous(dialect, { handle }) {
   // A connection notices WAL mode only when it uses the database. A read would keep it from waiting for the lock.
-  yield { text: `DELETE FROM ${dialect.table('__signals')} WHERE false RETURNING 1` }
+  yield* lock(dialect)
   const [{ mode, level }] = yield {
     text: 'SELECT journal_mode AS mode, synchronous AS level FROM pragma_journal_mode, pragma_synchronous',
   }
@@ -70,6 +70,15 @@ function* checkSynchronous(dialect, { handle }) {
   const [{ file }] = yield { text: 'PRAGMA database_list' }
   restoreSyncs(handle, file)
   return false
+}
+
+/**
+ * Takes the write lock without changing anything. SQLite doesn't wait for the lock once a transaction has read.
+ * @param {Dialect} dialect
+ * @returns {Script<void>}
+ */
+export function* lock({ table }) {
+  yield { text: `DELETE FROM ${table('__signals')} WHERE false RETURNING 1` }
 }
 
 /**
