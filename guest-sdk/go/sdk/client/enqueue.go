@@ -117,12 +117,15 @@ func (c *Client) EnqueueTx(
 	}
 	return write(ctx, c, tx, func(q queue) (Enqueued, error) {
 		if len(job.parents()) == 0 {
-			return q.addJob(ctx, job)
+			return q.addJob(ctx, job, q.insertJob)
 		}
 		if err := q.checkParents(ctx, job); err != nil {
 			return Enqueued{}, err
 		}
-		return blockingCommit(ctx, q, func() (Enqueued, error) { return q.addJobWithParents(ctx, job) })
+		if !q.isPostgres {
+			return q.addJob(ctx, job, q.insertWithParentsOnSQLite)
+		}
+		return blockingCommit(ctx, q, func() (Enqueued, error) { return q.addJob(ctx, job, q.insertWithParentsOnPostgres) })
 	})
 }
 
@@ -136,19 +139,6 @@ func (q queue) checkParents(ctx context.Context, job newJob) error {
 		}
 	}
 	return nil
-}
-
-func (q queue) addJobWithParents(ctx context.Context, job newJob) (Enqueued, error) {
-	enqueued, err := q.addJob(ctx, job)
-	if err != nil || !enqueued.Added {
-		return enqueued, err
-	}
-	for _, parent := range job.parents() {
-		if err := q.addDependency(ctx, enqueued.ID, parent, slices.Contains(job.After, parent)); err != nil {
-			return Enqueued{}, err
-		}
-	}
-	return enqueued, nil
 }
 
 func (q queue) checkParent(ctx context.Context, id string, mustComplete bool) error {
@@ -167,21 +157,16 @@ func (q queue) checkParent(ctx context.Context, id string, mustComplete bool) er
 	return nil
 }
 
-func (q queue) addDependency(ctx context.Context, child, parent string, mustComplete bool) error {
-	s := q.statement()
-	_, err := s.run(ctx, fmt.Sprintf(`INSERT INTO {after} (seq, parent, any_end)
-		SELECT child.seq, parent.seq, %t FROM {jobs} AS child, {jobs} AS parent WHERE child.id = %s AND parent.id = %s
-		ON CONFLICT DO NOTHING`, !mustComplete, s.text(child), s.text(parent)))
-	return err
-}
-
 // A try fails if the holder of the key finishes between its two statements.
 const maxTries = 10
 
+// An inserter returns the id of the new job, or an empty string if its key is held.
+type inserter func(ctx context.Context, job newJob) (string, error)
+
 // addJob inserts a job, or else finds the holder of its key.
-func (q queue) addJob(ctx context.Context, job newJob) (Enqueued, error) {
+func (q queue) addJob(ctx context.Context, job newJob, insert inserter) (Enqueued, error) {
 	for range maxTries {
-		id, err := q.insertJob(ctx, job)
+		id, err := insert(ctx, job)
 		if err != nil || id != "" {
 			return Enqueued{ID: id, Added: id != ""}, err
 		}
@@ -201,19 +186,74 @@ func (s *statement) selectHolder(job newJob) string {
 	return sameKey + ` AND ` + unfinished + ` UNION ALL ` + sameKey + ` AND ` + isHeld
 }
 
-// insertJob returns the id of the new job, or an empty string if its key is held.
 func (q queue) insertJob(ctx context.Context, job newJob) (string, error) {
 	s := q.statement()
+	insert, err := s.jobInsert(job, "")
+	if err != nil {
+		return "", err
+	}
+	return s.run(ctx, insert+` RETURNING id`)
+}
+
+func (q queue) insertWithParentsOnPostgres(ctx context.Context, job newJob) (string, error) {
+	id, err := q.insertJob(ctx, job)
+	if err != nil || id == "" {
+		return "", err
+	}
+	s := q.statement()
+	_, err = s.run(ctx, s.dependenciesInsert(job, id))
+	return id, err
+}
+
+// insertWithParentsOnSQLite leaves no gap between the job and its dependencies, because nothing can make SQLite refuse
+// a commit there.
+func (q queue) insertWithParentsOnSQLite(ctx context.Context, job newJob) (string, error) {
+	s := q.statement()
+	id := newID()
+	insert, err := s.jobInsert(job, id)
+	if err != nil {
+		return "", err
+	}
+	dependencies, err := s.runTogether(ctx, insert, s.dependenciesInsert(job, id))
+	if err != nil || dependencies == 0 {
+		return "", err
+	}
+	return id, nil
+}
+
+// newID returns a UUID version 7, like the default of the table.
+func newID() string {
+	var random [10]byte
+	rand.Read(random[:])
+	random[0] = 0x70 | random[0]&0x0f
+	random[2] = 0x80 | random[2]&0x3f
+	now := time.Now().UnixMilli()
+	return fmt.Sprintf("%08x-%04x-%x-%x-%x", now>>16, now&0xffff, random[:2], random[2:4], random[4:])
+}
+
+// jobInsert returns a statement that does nothing if the key is held. If id is empty, the database chooses one.
+func (s *statement) jobInsert(job newJob, id string) (string, error) {
 	columns, values, err := s.row(job)
 	if err != nil {
 		return "", err
+	}
+	if id != "" {
+		columns = append(columns, "id")
+		values = append(values, s.text(id))
 	}
 	insert := fmt.Sprintf(`INSERT INTO {jobs} (%s) SELECT %s`, strings.Join(columns, ", "), strings.Join(values, ", "))
 	if job.Key != "" {
 		insert += ` WHERE NOT EXISTS (` + s.selectHolder(job) + `)
 			ON CONFLICT (type, unique_key) WHERE unique_key IS NOT NULL AND ` + unfinished + ` DO NOTHING`
 	}
-	return s.run(ctx, insert+` RETURNING id`)
+	return insert, nil
+}
+
+// dependenciesInsert returns a statement that does nothing unless a job has this id.
+func (s *statement) dependenciesInsert(job newJob, id string) string {
+	return fmt.Sprintf(`INSERT INTO {after} (seq, parent, any_end)
+		SELECT child.seq, parent.seq, parent.id NOT IN (%s) FROM {jobs} AS child, {jobs} AS parent
+		WHERE child.id = %s AND parent.id IN (%s)`, s.texts(job.After), s.text(id), s.texts(job.parents()))
 }
 
 // row returns only the columns that the job sets, because a PostgreSQL role may lack the privilege to insert others.

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -16,7 +17,8 @@ import (
 // fails.
 type Tx struct {
 	query func(ctx context.Context, sql string, arguments []any) (string, error)
-	// Only SQLite needs this.
+	// Only SQLite needs these. exec returns how many rows its last statement has changed.
+	exec     func(ctx context.Context, sql string) (int64, error)
 	rollback func() error
 	// If false, the database may be SQLite or PostgreSQL.
 	isPostgres bool
@@ -25,6 +27,7 @@ type Tx struct {
 // SQLTx is the part of *sql.Tx that identifies it. Wrappers such as *sqlx.Tx fit too, but a connection or a pool doesn't.
 type SQLTx interface {
 	QueryContext(ctx context.Context, query string, arguments ...any) (*sql.Rows, error)
+	ExecContext(ctx context.Context, query string, arguments ...any) (sql.Result, error)
 	Commit() error
 	Rollback() error
 }
@@ -39,7 +42,14 @@ func SQL(tx SQLTx) Tx {
 		defer rows.Close()
 		return firstValue(rows)
 	}
-	return Tx{query: query, rollback: tx.Rollback}
+	exec := func(ctx context.Context, sql string) (int64, error) {
+		result, err := tx.ExecContext(ctx, sql)
+		if err != nil {
+			return 0, err
+		}
+		return result.RowsAffected()
+	}
+	return Tx{query: query, exec: exec, rollback: tx.Rollback}
 }
 
 // PgxTx is the part of pgx.Tx that identifies it. A connection or a pool doesn't fit, because it has no Commit.
@@ -132,17 +142,35 @@ func (q queue) statement() *statement {
 
 // run returns the text in the first row, or an empty string. In sql, {jobs}, {after}, {signals} and {steps} are tables.
 func (s *statement) run(ctx context.Context, sql string) (string, error) {
-	tables := strings.NewReplacer(
-		"{jobs}", s.prefix+`"`,
-		"{after}", s.prefix+`__after"`,
-		"{signals}", s.prefix+`__signals"`,
-		"{steps}", s.prefix+`__steps"`,
-	)
-	value, err := s.query(ctx, tables.Replace(sql), s.arguments)
+	value, err := s.query(ctx, strings.NewReplacer(s.tables()...).Replace(sql), s.arguments)
 	if err != nil {
 		return "", s.explain(err)
 	}
 	return value, nil
+}
+
+// runTogether runs several statements on SQLite, and returns how many rows the last one has changed. They are one call
+// to the driver, so database/sql makes a commit wait for all of them.
+func (s *statement) runTogether(ctx context.Context, statements ...string) (int64, error) {
+	replacements := s.tables()
+	// Drivers disagree on how several statements share arguments.
+	for i, argument := range s.arguments {
+		quoted := "'" + strings.ReplaceAll(fmt.Sprint(argument), "'", "''") + "'"
+		replacements = append(replacements, fmt.Sprintf("?%d ", i+1), quoted+" ")
+	}
+	sql := strings.NewReplacer(replacements...).Replace(strings.Join(statements, "; "))
+	// A driver would stop between two statements if the context ended.
+	return s.exec(context.WithoutCancel(ctx), sql)
+}
+
+// tables returns the placeholder of each table, followed by its name.
+func (q queue) tables() []string {
+	return []string{
+		"{jobs}", q.prefix + `"`,
+		"{after}", q.prefix + `__after"`,
+		"{signals}", q.prefix + `__signals"`,
+		"{steps}", q.prefix + `__steps"`,
+	}
 }
 
 // explain adds the remedy to an error about a missing table or privilege, and returns any other error unchanged.
@@ -181,6 +209,16 @@ func (s *statement) parameter(value any, sqlType string) string {
 
 func (s *statement) text(value string) string {
 	return s.parameter(value, "text")
+}
+
+// texts returns a query with a row for each value. It has one argument, however many values there are.
+func (s *statement) texts(values []string) string {
+	// Strings always have an encoding.
+	array, _ := json.Marshal(append([]string{}, values...))
+	if s.isPostgres {
+		return "SELECT json_array_elements_text(" + s.json(array, "json") + ")"
+	}
+	return "SELECT value FROM json_each(" + s.json(array, "json") + ")"
 }
 
 func (s *statement) integer(value int64) string {

@@ -37,9 +37,6 @@ func write[T any](ctx context.Context, c *Client, tx Tx, body func(queue) (T, er
 //
 // PostgreSQL runs the query of a held cursor when its transaction commits, and this query fails.
 func blockingCommit[T any](ctx context.Context, q queue, body func() (T, error)) (T, error) {
-	if !q.isPostgres {
-		return body()
-	}
 	var none T
 	cursor := "jobq_" + rand.Text()
 	declare := `DECLARE ` + cursor + ` CURSOR WITH HOLD FOR

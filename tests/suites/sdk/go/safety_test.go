@@ -3,6 +3,7 @@ package client_test
 
 import (
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"fmt"
 	"strings"
@@ -97,6 +98,13 @@ func (tx sharedTx) QueryContext(ctx context.Context, query string, arguments ...
 	return tx.Tx.QueryContext(ctx, query, arguments...)
 }
 
+func (tx sharedTx) ExecContext(ctx context.Context, query string, arguments ...any) (sql.Result, error) {
+	if err := tx.before(query); err != nil {
+		return nil, err
+	}
+	return tx.Tx.ExecContext(ctx, query, arguments...)
+}
+
 // forEachSQLDriver passes a pool whose database has an empty table `orders`, and the name of the table of jobs.
 func forEachSQLDriver(t *testing.T, test func(t *testing.T, db *sql.DB, c *client.Client, jobs string)) {
 	for _, name := range []string{"sqlite3", "sqlite", "pgx", "postgres"} {
@@ -161,6 +169,64 @@ func TestACommitFailsIfAJobLacksItsParents(t *testing.T) {
 		rows := "SELECT (SELECT count(*) FROM orders) + count(*) FROM " + jobs + " WHERE type = 'half'"
 		if committed := integer(t, db.QueryRow(rows)); committed != 0 {
 			t.Errorf("%d rows", committed)
+		}
+	})
+}
+
+func TestACommitDuringACallHasAllOfItsRowsOrNone(t *testing.T) {
+	forEachSQLDriver(t, func(t *testing.T, db *sql.DB, c *client.Client, jobs string) {
+		parent, err := c.Enqueue(t.Context(), "parked", nil, nil)
+		must(t, err)
+		// The application commits one statement later each time, until the call has had enough time.
+		for statements, isAdded := 0, false; !isAdded; statements++ {
+			tx := begin(t, db)
+			remaining := statements
+			shared := client.SQL(sharedTx{tx, func(string) error {
+				if remaining--; remaining < 0 {
+					_ = tx.Commit()
+				}
+				return nil
+			}})
+			jobType := rand.Text()
+			_, err := c.EnqueueTx(t.Context(), shared, jobType, nil, &client.JobOptions{After: []string{parent.ID}})
+			isAdded = err == nil
+			if !isAdded && remaining >= 0 {
+				t.Fatal(err)
+			}
+			_ = tx.Commit()
+			rows := integer(t, db.QueryRow("SELECT count(*) + count(parent) FROM "+jobs+" LEFT JOIN "+jobs+
+				"__after USING (seq) WHERE type = '"+jobType+"'"))
+			if expected := map[bool]int{true: 2}[isAdded]; rows != expected {
+				t.Errorf("%d rows instead of %d after %d statements", rows, expected, statements)
+			}
+		}
+	})
+}
+
+func TestAJobWithParentsKeepsItsTextAndItsKey(t *testing.T) {
+	const text = `'; \ $$ $1 ?1 ? {jobs} -- größe`
+	forEachSQLDriver(t, func(t *testing.T, db *sql.DB, c *client.Client, jobs string) {
+		first, err := c.Enqueue(t.Context(), "parked", nil, nil)
+		must(t, err)
+		second, err := c.Enqueue(t.Context(), "parked", nil, nil)
+		must(t, err)
+		tx := begin(t, db)
+		options := &client.JobOptions{
+			Key: text, Priority: client.Priority(-5), After: []string{first.ID}, AfterSettled: []string{first.ID, second.ID},
+		}
+		job, err := c.EnqueueTx(t.Context(), client.SQL(tx), "parked", text, options)
+		must(t, err)
+		again, err := c.EnqueueTx(t.Context(), client.SQL(tx), "parked", nil, options)
+		if err != nil || !job.Added || again != (client.Enqueued{ID: job.ID}) {
+			t.Errorf("%+v, %+v, %v", job, again, err)
+		}
+		var key, payload string
+		var priority, parents, settled int
+		must(t, tx.QueryRow(`SELECT min(unique_key), min(CAST(payload AS text)), min(priority), count(*),
+			count(*) FILTER (WHERE any_end) FROM `+jobs+` JOIN `+jobs+`__after USING (seq) WHERE id = '`+job.ID+`'`,
+		).Scan(&key, &payload, &priority, &parents, &settled))
+		if key != text || payload != fmt.Sprintf("%q", text) || priority != -5 || parents != 2 || settled != 1 {
+			t.Error(key, payload, priority, parents, settled)
 		}
 	})
 }
