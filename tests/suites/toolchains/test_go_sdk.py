@@ -204,3 +204,18 @@ def test_a_file_that_is_created_as_private_is_private(run, tmp_path):
     modes = {file.name: file.stat().st_mode & 0o777 for file in out.iterdir()}
     assert modes == {"temporary": 0o600, "narrowed": 0o600, "private": 0o600, "public": 0o644, "directory": 0o700}
     assert (out / "private").read_text() == "text"
+
+
+def test_a_file_that_is_created_as_private_in_a_root_is_private(run, tmp_path):
+    out = tmp_path / "out"
+    out.mkdir()
+    [is_refused_after_move] = results(run("root", "/out", settings="dirs = [{ host = 'out', guest = '/out', write = true }]"))
+    modes = {str(file.relative_to(out)): file.stat().st_mode & 0o777 for file in out.rglob("*")}
+    assert modes == {
+        **dict.fromkeys(["exclusive", "directory/private", "all/inner/nested", "narrowed", "temporary"], 0o600),
+        **dict.fromkeys(["directory", "all", "all/inner"], 0o700),
+        **dict.fromkeys(["moved", "elsewhere"], 0o755),
+        "public": 0o644,
+    }
+    assert (out / "directory/private").read_text() == "text"
+    assert is_refused_after_move

@@ -27,6 +27,7 @@ func main() {
 	jobq.HandleType("socket", useSocket)
 	jobq.HandleType("measure", measure)
 	jobq.HandleType("files", createFiles)
+	jobq.HandleType("root", createFilesInRoot)
 	if os.Getenv("REGISTER_TWICE") != "" {
 		jobq.HandleType("count", count)
 	}
@@ -151,4 +152,45 @@ func createFiles(_ *jobq.Context, dir string) (any, error) {
 		os.WriteFile(dir+"/public", []byte("text"), 0o644),
 		os.MkdirAll(dir+"/directory", 0o700),
 	)
+}
+
+// createFilesInRoot creates private and ordinary files in dir, through an os.Root.
+func createFilesInRoot(_ *jobq.Context, dir string) (any, error) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(root.MkdirAll("all/inner", 0o700), root.Mkdir("moved", 0o755)); err != nil {
+		return nil, err
+	}
+	inner, err := root.OpenRoot("all/inner")
+	if err != nil {
+		return nil, err
+	}
+	moved, err := root.OpenRoot("moved")
+	if err != nil {
+		return nil, err
+	}
+	exclusive, err := root.OpenFile("exclusive", os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	temporary, err := os.OpenRoot(os.TempDir())
+	if err != nil {
+		return nil, err
+	}
+	err = errors.Join(
+		exclusive.Close(),
+		root.Mkdir("directory", 0o700),
+		root.WriteFile("directory/private", []byte("text"), 0o600),
+		inner.WriteFile("nested", nil, 0o600),
+		root.WriteFile("public", nil, 0o644),
+		root.WriteFile("narrowed", nil, 0o644),
+		root.Chmod("narrowed", 0o600),
+		temporary.WriteFile("temporary", nil, 0o600),
+		os.Rename(os.TempDir()+"/temporary", dir+"/temporary"),
+		root.Rename("moved", "elsewhere"),
+		root.Mkdir("moved", 0o755),
+	)
+	return errors.Is(moved.WriteFile("stray", nil, 0o600), os.ErrPermission), err
 }
