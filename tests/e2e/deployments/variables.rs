@@ -31,6 +31,7 @@ fn a_value_from_the_wrong_place_is_refused() {
     let named = &["--env-file", "production.env"][..];
     let exported = &[("KEY", DEVELOPMENT)][..];
     let own_url = format!("JOBQ_URL={}\nKEY=production-key\n", served.url());
+    let only_url = format!("JOBQ_URL={}\n", served.url());
     let ciphertext = format!("KEY=\"encrypted:{}\"\n", "BAbc+/".repeat(30));
 
     for (files, args, shell, expected) in [
@@ -46,6 +47,10 @@ fn a_value_from_the_wrong_place_is_refused() {
         (vec![production], named, exported, "KEY has one value in the environment"),
         (vec![("production.env", "A=production\nKEY=${A}-key\n")], named, &[("A", "development")], "A has one value"),
         (vec![dot_env, ("production.env", "API=real\n")], named, exported, "KEY has its value from"),
+        (vec![("production.env", "API=real\n")], named, exported, "KEY is in the environment, but not in"),
+        (vec![("production.env", "")], named, exported, "`KEY=${KEY}`"),
+        (vec![production], named, &[("API", "sandbox")], "API is in the environment, but not in"),
+        (vec![(".env", &only_url)], &[], exported, "KEY is in the environment, but not in"),
         (vec![("production.env", &ciphertext)], named, &[], "is encrypted"),
         (vec![("production.env", "KEY=ENC[AES256_GCM,data:AAAA,type:str]\n")], named, &[], "is encrypted"),
     ] {
@@ -71,7 +76,8 @@ fn a_value_that_is_meant_for_the_daemon_is_deployed() {
         (vec![(".env", &own_url)], &[], &[], "using the variables in"),
         (vec![dot_env, ("production.env", "KEY=production-key\nA=1\n")], named, &[("A", "2")], "production.env"),
         (vec![("production.env", "KEY=production-key\n")], named, exported, "production.env"),
-        (vec![dot_env, ("production.env", "A=1\n")], named, exported, "using KEY from the environment"),
+        (vec![dot_env, ("production.env", "KEY=${KEY}\n")], named, exported, "production.env"),
+        (vec![dot_env], &["--env-file", "/dev/null"], exported, ""),
     ] {
         let deployed = deploy(&served, &project(&files), args, shell);
         assert!(deployed.code == 0 && deployed.stderr.contains(note), "{files:?}: {deployed:?}");

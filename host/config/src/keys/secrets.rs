@@ -70,11 +70,6 @@ impl SecretSource {
         Self { plan: Some(plan.to_owned()), ..self }
     }
 
-    /// Returns the variable that holds the secret, unless it comes from a file.
-    pub fn variable(&self) -> Option<&str> {
-        if let Store::Env(name) = &self.from { Some(name) } else { None }
-    }
-
     /// Returns the file that holds the secret, unless it comes from a variable.
     pub fn file(&self) -> Option<&Path> {
         if let Store::File(file) = &self.from { Some(file) } else { None }

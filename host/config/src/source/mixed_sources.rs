@@ -20,8 +20,8 @@ impl Variables {
 
     /// Returns the variables that may be deployed to the daemon at `url`. `default` has those of `.env`.
     ///
-    /// The environment must agree with a file that is meant for that daemon. If `.env` isn't, its values are for
-    /// development, even where the shell has exported them.
+    /// A file that is meant for that daemon must have each value, and the environment must agree with it. If `.env`
+    /// isn't, its values are for development, even where the shell has exported them.
     #[must_use]
     pub fn for_deploy(&self, url: &str, default: &Self) -> Self {
         let mut usable = self.clone();
@@ -29,6 +29,8 @@ impl Variables {
         usable.conflicts.retain(|name, _| overridden_by(name).is_none());
         if self.is_file_for(url) {
             usable.refuse_conflicts();
+            // The only stream without variables is `/dev/null`, which asks for the environment alone.
+            usable.is_file_required = !(matches!(self.file(), EnvFile::Stream(_)) && self.of_file.is_empty());
         }
         if let Some(path) = default.file().path()
             && !default.is_file_for(url)
@@ -53,9 +55,21 @@ impl Variables {
         usable
     }
 
-    /// Returns whether the variable `name` has its value from the environment, and the env file lacks it.
-    pub fn is_only_in_environment(&self, name: &str) -> bool {
-        self.of_process.contains_key(name) && !self.of_file.contains_key(name)
+    /// Fails if only the environment has the variable `name`, although the env file must.
+    pub(super) fn check_source(&self, name: &str) -> Result<(), VariableError> {
+        if !self.is_file_required || self.of_file.contains_key(name) || !self.of_process.contains_key(name) {
+            return Ok(());
+        }
+        let message = format!(
+            "{name} is in the environment, but not in `{}`; add its value to that file, or the line `{name}=${{{name}}}` \
+             to use the environment's",
+            self.shown_file()
+        );
+        Err(VariableError::InFile(message.into()))
+    }
+
+    fn shown_file(&self) -> String {
+        self.named_file().or(self.file().path()).unwrap_or(Path::new("")).display().to_string()
     }
 
     fn named_file(&self) -> Option<&Path> {
@@ -77,7 +91,7 @@ impl Variables {
     }
 
     fn refuse_conflicts(&mut self) {
-        let file = self.named_file().or(self.file().path()).unwrap_or(Path::new("")).display().to_string();
+        let file = self.shown_file();
         for (name, cause) in std::mem::take(&mut self.conflicts) {
             self.refuse(&name, format!("{cause} has one value in the environment, and another in `{file}`; unset it"));
         }

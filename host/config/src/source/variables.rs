@@ -109,6 +109,8 @@ pub struct Variables {
     pub(super) conflicts: BTreeMap<String, String>,
     /// The file's variables whose value depends on one of the process.
     pub(super) from_process: BTreeSet<String>,
+    /// Whether the settings may use only the variables that the file names.
+    pub(super) is_file_required: bool,
     unreadable: Option<EnvFileError>,
 }
 
@@ -181,8 +183,9 @@ impl Variables {
     }
 
     /// Like [`get`](Self::get), for a variable that the settings name. Also fails if only an unreadable file could
-    /// have it.
+    /// have it, or if it comes from the wrong source.
     pub(crate) fn get_needed(&self, name: &str) -> Result<Option<&OsStr>, VariableError> {
+        self.check_source(name)?;
         match (self.find(name)?, &self.unreadable) {
             (None, Some(error)) => Err(VariableError::Unreadable(error.clone())),
             (value, _) => Ok(value),

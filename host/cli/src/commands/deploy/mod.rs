@@ -45,8 +45,9 @@ the same guest path. Its secrets are read on this machine. A type without a
 `secrets` key keeps the secrets that it has. Without a jobq.toml, a type that is
 deployed already keeps its settings too.
 
-The values in .env are deployed only if that file's JOBQ_URL is the daemon's. A
-variable is refused if the environment and the env file disagree about it.
+The values in .env are deployed only if that file's JOBQ_URL is the daemon's.
+That file, or the one that `--env-file` names, must then have every deployed
+variable, and the environment must not give any of them another value.
 
 Examples:
   jobq deploy --dry-run

@@ -1,7 +1,7 @@
 //! Turns the project's jobq.toml into the settings and secrets of each deployed type.
 
 use anyhow::Context as _;
-use jobq_config::{CEILING_KEYS, ConfigError, Needs, SANDBOX_KEYS, SecretSource, Settings, Variables};
+use jobq_config::{CEILING_KEYS, ConfigError, Needs, SANDBOX_KEYS, Settings, Variables};
 use jobq_daemon::api::deployments::DeploymentFields;
 use jobq_queue::{Digest, JobType};
 use jobq_sandbox::plugins::pin_refusal;
@@ -32,8 +32,6 @@ pub(super) struct SettingsFile {
     pub(super) settings: Settings,
     pub(super) written: Value,
     secrets: Secrets,
-    /// Whether the env file is meant for the daemon.
-    is_file_used: bool,
 }
 
 impl SettingsFile {
@@ -57,7 +55,7 @@ impl SettingsFile {
             print_stderr(format!("using the variables in {}", file.display()));
         }
         let written = settings.as_written().context("cannot read the settings")?;
-        Ok(Self { settings, written, secrets, is_file_used })
+        Ok(Self { settings, written, secrets })
     }
 
     /// Returns the settings and the secrets of a type that has code.
@@ -126,10 +124,7 @@ impl SettingsFile {
                 Secrets::Keep => Ok(Value::Bool(true)),
             };
             match value {
-                Ok(value) => {
-                    self.note_source(job_type, source);
-                    values.insert(source.name().to_owned(), value);
-                }
+                Ok(value) => _ = values.insert(source.name().to_owned(), value),
                 Err(problem) => {
                     problems
                         .push(problem.without_help().with_help("provide it on this machine, or use `--keep-secrets`"));
@@ -138,17 +133,6 @@ impl SettingsFile {
         }
         ConfigError::unless_empty(problems)?;
         Ok(to_raw_value(&values)?)
-    }
-
-    /// Says so if a secret comes from the environment, although the others come from a file.
-    fn note_source(&self, job_type: &JobType, source: &SecretSource) {
-        if matches!(self.secrets, Secrets::Read)
-            && self.is_file_used
-            && let Some(name) = source.variable()
-            && self.settings.variables.is_only_in_environment(name)
-        {
-            print_stderr(format!("using {name} from the environment for `{job_type}`, because the file lacks it"));
-        }
     }
 }
 
