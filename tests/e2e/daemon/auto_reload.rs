@@ -245,6 +245,35 @@ fn a_removed_grant_stops_applying_while_the_new_plugin_does_not_load() {
     assert_eq!(read(), [true, false, true]);
 }
 
+#[test]
+fn a_type_waits_while_its_rejected_table_lacks_a_grant() {
+    let dirs = "dirs = [{ host = 'data', guest = '/data' }]";
+    let project = TestProject::new(&format!("[jobs.a]\n{dirs}"));
+    fs::create_dir(project.path("data")).unwrap();
+    fs::write(project.path("data/file"), "in data").unwrap();
+    project.plugin("a", "files").plugin("b", "echo");
+    let _daemon = project.daemon();
+    let read = r#"[{"op": "read", "path": "/data/file"}]"#;
+    let has_read = |id: &str| {
+        project.await_status(id, "completed");
+        project.show(id)["result"].to_string().contains("in data")
+    };
+    assert!(has_read(&project.enqueue("a", read, &[])));
+
+    project.configure(&format!("[jobs.a]\nfuel = 'much'\n{dirs}"));
+    project.await_settings_problem("type `a` keeps its previous settings");
+    assert!(has_read(&project.enqueue("a", read, &[])));
+
+    project.configure("[jobs.a]\nfuel = 'much'");
+    assert!(project.reload().stdout.contains("type `a` is out of service"));
+    let waiting = project.enqueue("a", read, &[]);
+    project.await_status(&project.enqueue("b", "1", &[]), "completed");
+    assert_eq!(project.show(&waiting)["attempts"], 0);
+
+    project.configure("[jobs.a]");
+    assert!(!has_read(&waiting));
+}
+
 #[gate_test]
 fn without_automatic_reloads_a_changed_type_and_its_plugin_wait_for_a_request() {
     let off = "[worker]\nauto_reload = false\n";

@@ -1,11 +1,11 @@
-//! Confines a problem in one job type to that type. The type keeps its last good settings, or is out of service if it
-//! has none.
+//! Confines a problem in one job type to that type. The type keeps its last good settings. It is out of service if it
+//! has none, or if they grant something that the rejected ones don't.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jobq_config::{AccessToken, Problem, Scope, Settings};
+use jobq_config::{AccessToken, Problem, Scope, SecretSource, Settings};
 use jobq_queue::{JobType, Remedy, SettingsProblem, TypePattern};
-use jobq_sandbox::Grants;
+use jobq_sandbox::{Grants, Secrets};
 
 /// Problems, sorted by what they affect.
 #[derive(Debug, Default)]
@@ -44,6 +44,10 @@ pub(super) fn isolate(
     rejected: &BTreeMap<String, Vec<Problem>>,
     last_good: Option<LastGood<'_>>,
 ) {
+    let tables = rejected.keys().filter_map(|name| TypePattern::parse(name).ok());
+    let revoking: Vec<TypePattern> =
+        tables.filter(|table| last_good.is_some_and(|old| lacks_grant(settings, old.settings, table))).collect();
+
     settings.secrets.retain(|secret| !rejected.contains_key(secret.job_type().as_str()));
     if let Some(last_good) = last_good {
         let kept = last_good.settings.secrets.iter().filter(|secret| rejected.contains_key(secret.job_type().as_str()));
@@ -67,6 +71,27 @@ pub(super) fn isolate(
             _ => take_out_of_service(settings, &(&job_type).into()),
         }
     }
+    for table in &revoking {
+        take_out_of_service(settings, table);
+    }
+}
+
+/// Returns whether `table` has a grant in `old` that its valid parts in `new` lack. That may be a revocation or a typo,
+/// so its jobs can run neither with the grant nor without it.
+fn lacks_grant(new: &Settings, old: &Settings, table: &TypePattern) -> bool {
+    let [Some(before), Some(after)] = [old, new].map(|settings| settings.worker.job_types.table(table)) else {
+        return false;
+    };
+    // A secret that can't be read has no value, but is still listed.
+    let is_listed = |secret: &SecretSource| {
+        new.secrets
+            .iter()
+            .any(|it| it.job_type() == table && it.name() == secret.name() && it.origin() == secret.origin())
+    };
+    let others = Grants { secrets: Secrets::default(), headers: Vec::new(), ..before.grants.clone() };
+    !old.secrets.iter().filter(|secret| secret.job_type() == table).all(is_listed)
+        || others.common_with(&after.grants) != others
+        || before.read_results.intersection(&after.read_results) != before.read_results
 }
 
 /// Gives a pattern the ceiling that it has in `old`, or else takes its types out of service.

@@ -32,7 +32,8 @@ pub(super) fn without_revoked(old: &JobTypeOptions, new: &JobTypeOptions, is_loa
     if grants == old.grants && read_results == old.read_results {
         return None;
     }
-    Some(JobTypeOptions { grants, read_results, is_out_of_service: old.is_out_of_service || is_loading, ..old.clone() })
+    let is_out_of_service = old.is_out_of_service || new.is_out_of_service || is_loading;
+    Some(JobTypeOptions { grants, read_results, is_out_of_service, ..old.clone() })
 }
 
 #[cfg(test)]

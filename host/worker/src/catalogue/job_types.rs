@@ -202,6 +202,14 @@ impl JobTypes {
         self.patterns.iter()
     }
 
+    /// Returns the options in the table of a type or a pattern.
+    pub fn table(&self, name: &TypePattern) -> Option<&JobTypeOptions> {
+        match name.prefix() {
+            Some(_) => Some(&self.patterns.get(name)?.options),
+            None => Some(self.tables.get(name.as_str())?),
+        }
+    }
+
     /// Returns the options in every `[jobs.NAME]` table, whether it is a type's or a pattern's.
     pub fn tables_and_patterns(&self) -> impl Iterator<Item = (TypePattern, &JobTypeOptions)> {
         let tables = self.tables().map(|(job_type, options)| (TypePattern::from(job_type), options));
