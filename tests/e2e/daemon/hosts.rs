@@ -183,6 +183,8 @@ fn a_queue_moves_from_sqlite_by_command() {
     for command in [&["run", "--drain"][..], &["enqueue", "echo", "[3]"], &["list"]] {
         file.assert_exit(command, 4, "this queue has moved to postgres://");
     }
+    let checked = file.jobq(&["check"]);
+    assert!(checked.code == 5 && checked.stdout.contains("this queue has moved to postgres://"), "{checked:?}");
     let inserted = file.sql().execute("INSERT INTO jobs (type) VALUES ('echo')", []).unwrap_err();
     assert!(inserted.to_string().contains("this queue has moved to postgres://"), "{inserted}");
     assert_eq!(file.jobq(&["backup", "archive.db"]).code, 0);
