@@ -107,17 +107,22 @@ impl WorkerOptions {
             daemon.plugins.iter().any(|plugin| plugin.job_type == name)
                 || daemon.settings.served_patterns.iter().any(|pattern| includes(pattern))
         };
-        let agreed = self.longest_retention(running.iter().filter(may_serve));
-
-        // The daemon that has chosen the stored period may only be restarting.
-        let kept = agreed.longest(stored.unwrap_or(agreed));
-        Retention::from_fn(|status| if self.default_periods.contains(&status) { kept } else { agreed }.of(status))
+        self.retention_among(stored, running.iter().filter(may_serve))
     }
 
-    /// Returns the longest retention of these options and the `daemons`. Among all that are running, this is the
-    /// retention of the types that no daemon has ever served.
-    pub fn longest_retention<'d>(&self, daemons: impl IntoIterator<Item = &'d Daemon>) -> Retention {
-        daemons.into_iter().fold(self.retention, |longest, daemon| longest.longest(daemon.settings.retention))
+    /// Returns the longest retention of these options and the `running` daemons. A period that nobody has chosen also
+    /// yields to the `stored` ones, because the daemon that has chosen them may only be restarting.
+    ///
+    /// Among all daemons and all stored periods, this is the retention of the types that no daemon has ever served.
+    pub fn retention_among<'d>(
+        &self,
+        stored: impl IntoIterator<Item = Retention>,
+        running: impl IntoIterator<Item = &'d Daemon>,
+    ) -> Retention {
+        let agreed =
+            running.into_iter().map(|daemon| daemon.settings.retention).fold(self.retention, Retention::longest);
+        let kept = stored.into_iter().fold(agreed, Retention::longest);
+        Retention::from_fn(|status| if self.default_periods.contains(&status) { kept } else { agreed }.of(status))
     }
 }
 

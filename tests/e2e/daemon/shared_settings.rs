@@ -170,6 +170,6 @@ fn where_daemons_disagree_about_retention_the_jobs_are_kept() {
     assert_eq!(completed_after_a_round(""), 2);
     assert_eq!(completed_after_a_round("[retention]\ncompleted = '1d'\n"), 2);
     keeping.stop();
-    assert_eq!(completed_after_a_round(""), 1, "a default doesn't shorten what a restarting daemon has set");
+    assert_eq!(completed_after_a_round(""), 2, "a default doesn't shorten what a restarting daemon has set");
     assert_eq!(completed_after_a_round("[retention]\ncompleted = '7d'\n"), 0);
 }

@@ -77,13 +77,14 @@ async fn retention_by_type(args: &Args, settings: &Settings, store: &dyn Store) 
     let mut running = store.daemons().await?;
     running.retain(|daemon| daemon.is_running(store.now()));
     let mut lifetimes = store.lifetimes().await?;
+    let of_others = settings.worker.retention_among(lifetimes.values().map(|lifetime| lifetime.retention), &running);
     for (types, lifetime) in &mut lifetimes {
         if is_served(types.as_str(), lifetime) {
             lifetime.retention = settings.worker.retention_of(types.as_str(), Some(lifetime.retention), &running);
         }
         lifetime.retention = args.retention(lifetime.retention);
     }
-    Ok(RetentionByType::new(args.retention(settings.worker.longest_retention(&running)), &lifetimes))
+    Ok(RetentionByType::new(args.retention(of_others), &lifetimes))
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {

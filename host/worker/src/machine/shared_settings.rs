@@ -158,13 +158,9 @@ impl Member<'_> {
         let options = &self.own.options;
         let previous = self.previous.map(|previous| previous.options.retention);
         plan.is_retention_new = !self.others.is_empty() && previous != Some(options.retention);
-        plan.default_retention = options.longest_retention(self.others);
         // Only loading the settings shortens a period, because a daemon that has stopped may only be restarting.
         let loaded_at = |announced: &Announced| announced.report.settings.loaded_at_ms;
         let unchanged = self.previous.filter(|previous| loaded_at(previous) == loaded_at(self.own));
-        if unchanged.is_some() {
-            plan.default_retention = plan.default_retention.longest(stored.default_retention);
-        }
         let settled: BTreeSet<&str> = unchanged.into_iter().flat_map(|it| served_types(&it.report)).collect();
 
         for name in served_types(&self.own.report) {
@@ -198,6 +194,12 @@ impl Member<'_> {
             if old != Some(lifetime) {
                 plan.lifetimes.insert(types, lifetime);
             }
+        }
+
+        let periods = stored.lifetimes.iter().map(|(types, old)| plan.lifetimes.get(types).unwrap_or(old).retention);
+        plan.default_retention = options.retention_among(periods, self.others);
+        if unchanged.is_some() {
+            plan.default_retention = plan.default_retention.longest(stored.default_retention);
         }
     }
 
