@@ -17,6 +17,9 @@ class Daemon(daemon.Daemon):
         super().__init__(jobq, directory, environment)
         (directory / "plugins").mkdir()
         (directory / "jobq.toml").write_text(settings)
+        # Several queues run at once, and can't share the default address.
+        if "listen" not in settings:
+            self.environment["JOBQ_SERVER__LISTEN"] = "off"
 
     def wait_for_log(self, text: str, times: int = 1) -> None:
         self.wait_until(f"logging {text!r}", lambda: self.output().count(text) >= times)

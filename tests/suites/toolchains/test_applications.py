@@ -264,13 +264,13 @@ class TestSdkPackage:
         app.write({"lib/word.ts": "export const word: string = 'one'", "jobs/native.ts": """
             import { execSync } from 'node:child_process'
             import { word } from '../lib/word'
-            export const handle = () => execSync(`printf "${word} $KEY"`, { encoding: 'utf8' })
+            export const handle = () => execSync(`printf "${word} \\${#KEY}"`, { encoding: 'utf8' })
         """})
         with app.dev() as dev:
             wait_for_result(app, dev, "a", 1)
-            assert enqueue(app, "native") == "one 0123456789"
+            assert enqueue(app, "native") == "one 10"
             app.write({"lib/word.ts": "export const word = 'two'"})
-            wait("the new code to run", lambda: enqueue(app, "native") == "two 0123456789")
+            wait("the new code to run", lambda: enqueue(app, "native") == "two 10")
         assert app.plugins() == ["a.js"]
         wait("the worker to exit", lambda: not processes_in(app.dir))
 

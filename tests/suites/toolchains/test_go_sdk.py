@@ -96,7 +96,7 @@ class TestTypes:
     def test_a_type_without_a_function_is_told_the_others(self, run):
         [attempt] = run("resize", {})
         assert (attempt["outcome"], attempt["fatal"]) == ("failed", False)
-        assert "`resize`, only for `count`, `leave`," in attempt["error"]
+        assert "`resize`, only for `count`, `files`, `leave`," in attempt["error"]
 
     def test_registering_twice_names_the_type(self, run):
         [attempt] = run("count", "a", settings="env.REGISTER_TWICE = '1'")

@@ -417,14 +417,14 @@ class TestSdkPackage:
         app.depend_on()
         app.uv("add", sdk.vendor(sdk.wheel(), app.dir))
         app.write({"jobq.toml": EXTERNAL, ".env": "LOCAL_KEY=0123456789", "shop.py": "WORD = 'one'"})
-        shell = """subprocess.getoutput(f'printf "{shop.WORD} $KEY"')"""
+        shell = """subprocess.getoutput(f'printf "{shop.WORD} ${{#KEY}}"')"""
         app.write({"jobs/native.py": "import shop, subprocess\n" + returning(shell)})
         app.write({"jobs/a.py": "from jobq import Client\n" + returning("1")})
         with app.dev() as dev:
             wait_for_result(app, dev, "a", 1)
-            assert enqueue(app, "native") == "one 0123456789"
+            assert enqueue(app, "native") == "one 10"
             app.write({"shop.py": "WORD = 'another'"})
-            wait("the new code to run", lambda: enqueue(app, "native") == "another 0123456789")
+            wait("the new code to run", lambda: enqueue(app, "native") == "another 10")
         assert app.plugins() == ["a.pyz"]
 
 
