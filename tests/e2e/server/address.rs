@@ -14,10 +14,9 @@ fn a_daemon_is_not_ready_while_its_address_belongs_to_another_queue() {
     let mut command = second.command(&["run"]);
     command.env("JOBQ_SERVER__LISTEN", &address);
     let mut daemon = second.start(command);
-    assert!(daemon.await_any_line("listen").contains(&address));
     assert_eq!(daemon.await_end().code(), Some(4));
-    daemon.await_any_line("the daemon of another queue");
-    assert!(!daemon.log().contains("jobq is running"), "{}", daemon.log());
+    assert!(daemon.await_any_line("the daemon of another queue").contains(&address));
+    assert!(!daemon.log().contains("ready") && !daemon.log().contains("jobq is running"), "{}", daemon.log());
     assert!(is_refused(&health(&second, &address)));
 }
 

@@ -1,5 +1,6 @@
 //! Keeps a daemon from running while its address belongs to another queue, which would receive its application's jobs.
 
+use std::net::TcpListener;
 use std::time::Duration;
 
 use jobq_config::Settings;
@@ -9,6 +10,11 @@ use crate::exit::{Code, Failure};
 
 /// How long the program at the address may take to say what it is.
 const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Returns whether the daemon couldn't listen at `server.listen` now.
+pub(super) fn is_taken(settings: &Settings) -> bool {
+    settings.server.listen.is_some_and(|address| TcpListener::bind(address).is_err())
+}
 
 /// Fails if a daemon of another queue listens at `server.listen`. Call this if the address is taken.
 pub(super) async fn refuse_other_queue(settings: &Settings) -> Result<(), Failure> {

@@ -127,13 +127,19 @@ async fn serve(role: &Role, mut signals: Signals, context: &Context) -> anyhow::
         opened = open_queue(settings, !is_one_off) => opened?,
         () = signals.stop() => return Ok(()),
     };
+    let was_taken = !is_one_off && address::is_taken(settings);
+    if was_taken {
+        address::refuse_other_queue(settings).await?;
+    }
     let ended_attempts = match role {
         Role::Dev(_) => Some(print_attempts(store.clone())),
         Role::Service | Role::Drain => None,
     };
     let options = DaemonOptions { compiler: compiler::child_process(settings), is_one_off, ended_attempts };
     let mut daemon = Daemon::start(startup, store.clone(), options).await?;
+    // Another daemon may have started at the same time.
     if !is_one_off
+        && !was_taken
         && daemon.url().is_none()
         && let Err(failure) = address::refuse_other_queue(daemon.settings()).await
     {
