@@ -69,6 +69,7 @@ export interface Counted {
 
 const SKIPPED: Record<string, string> = {
   key_taken: 'another job holds their unique key',
+  parent_failed: "a parent didn't complete",
   kept: 'the application refers to them',
 };
 

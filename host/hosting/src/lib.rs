@@ -12,6 +12,7 @@
 
 mod ceiling;
 mod deployments;
+pub mod misfits;
 mod tenants;
 
 pub use self::ceiling::Excess;

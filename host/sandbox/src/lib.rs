@@ -64,7 +64,7 @@ pub use self::services::Services;
 pub use self::services::continuation::{Continuation, Spent, Standing};
 pub use self::services::follow_ups::{FollowUp, FollowUpError, FollowUps, Owner};
 pub use self::services::memory_steps::{MemoryStep, MemorySteps};
-pub use self::services::replay::{Patch, Replay};
+pub use self::services::replay::{Change, Patch, Replay, Verdict};
 pub use self::services::step_gate::StepGate;
 pub use self::services::steps::{
     Begin, RecordedStep, Refusal, StepError, StepFailure, StepLimits, StepRetry, StepState, Steps, Wait, WaitFor,

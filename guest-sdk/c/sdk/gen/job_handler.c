@@ -37,6 +37,9 @@ extern int64_t __wasm_import_jobq_handler_context_memory_limit(void);
 __attribute__((__import_module__("jobq:handler/context@0.1.1"), __import_name__("fuel-limit")))
 extern void __wasm_import_jobq_handler_context_fuel_limit(uint8_t *);
 
+__attribute__((__import_module__("jobq:handler/context@0.1.1"), __import_name__("withhold-result")))
+extern void __wasm_import_jobq_handler_context_withhold_result(uint8_t *, size_t);
+
 __attribute__((__import_module__("jobq:handler/context@0.1.1"), __import_name__("returned")))
 extern void __wasm_import_jobq_handler_context_returned(uint8_t *, size_t);
 
@@ -80,6 +83,9 @@ extern void __wasm_import_jobq_handler_workflow_reach(uint8_t *, size_t);
 
 __attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("patched")))
 extern int32_t __wasm_import_jobq_handler_workflow_patched(uint8_t *, size_t, int32_t, uint8_t *, size_t);
+
+__attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("retire-patch")))
+extern void __wasm_import_jobq_handler_workflow_retire_patch(uint8_t *, size_t, int32_t, uint8_t *, size_t);
 
 __attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("abort")))
 extern void __wasm_import_jobq_handler_workflow_abort(uint8_t *, size_t);
@@ -604,6 +610,10 @@ bool jobq_handler_context_fuel_limit(uint64_t *ret) {
   }
   *ret = option.val;
   return option.is_some;
+}
+
+void jobq_handler_context_withhold_result(job_handler_string_t *reason) {
+  __wasm_import_jobq_handler_context_withhold_result((uint8_t *) (*reason).ptr, (*reason).len);
 }
 
 void jobq_handler_context_returned(job_handler_string_t *result) {
@@ -1196,6 +1206,27 @@ bool jobq_handler_workflow_patched(job_handler_string_t *id, job_handler_string_
   }
   int32_t ret = __wasm_import_jobq_handler_workflow_patched((uint8_t *) (*id).ptr, (*id).len, option, option1, option2);
   return ret;
+}
+
+void jobq_handler_workflow_retire_patch(job_handler_string_t *id, job_handler_string_t *maybe_parent) {
+  job_handler_option_string_t parent;
+  parent.is_some = maybe_parent != NULL;if (maybe_parent) {
+    parent.val = *maybe_parent;
+  }
+  int32_t option;
+  uint8_t * option1;
+  size_t option2;
+  if ((parent).is_some) {
+    const job_handler_string_t *payload0 = &(parent).val;
+    option = 1;
+    option1 = (uint8_t *) (*payload0).ptr;
+    option2 = (*payload0).len;
+  } else {
+    option = 0;
+    option1 = 0;
+    option2 = 0;
+  }
+  __wasm_import_jobq_handler_workflow_retire_patch((uint8_t *) (*id).ptr, (*id).len, option, option1, option2);
 }
 
 void jobq_handler_workflow_abort(job_handler_string_t *message) {

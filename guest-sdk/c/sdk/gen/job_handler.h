@@ -441,9 +441,11 @@ extern uint64_t jobq_handler_context_timeout_ms(void);
 extern uint64_t jobq_handler_context_memory_limit(void);
 // The fuel limit of this attempt; none if fuel is not limited.
 extern bool jobq_handler_context_fuel_limit(uint64_t *ret);
+// Reports that the handler has done its work, but that its result can't be encoded. If `handle` then succeeds, the
+// job completes without a result. Its error is "the result is withheld, because " and `reason`.
+extern void jobq_handler_context_withhold_result(job_handler_string_t *reason);
 // Reports that the handler has returned this result, for a runtime that still has work to finish before `handle`
-// returns, such as unsent data. If the attempt then reaches its time limit, the job completes with this result and
-// a warning. Otherwise, what `handle` returns counts.
+// returns, such as unsent data. If the attempt then reaches its time limit, its error says so.
 extern void jobq_handler_context_returned(job_handler_string_t *result);
 
 // Imported Functions from `jobq:handler/queue@0.1.1`
@@ -483,6 +485,8 @@ extern bool jobq_handler_tls_system_roots(job_handler_list_list_u8_t *ret, job_h
 extern void jobq_handler_workflow_begin(job_handler_string_t *name, job_handler_string_t *maybe_parent, bool once, jobq_handler_workflow_step_state_t *ret);
 // Stores the value of an open step, and commits the jobs that were enqueued in it. Both are durable when this
 // returns. A value can have 512 KiB, and all values of a job 16 MiB.
+// 
+// The files that the step has left in `/tmp` aren't stored. The job is dead if a later attempt reads one.
 extern void jobq_handler_workflow_finish(job_handler_string_t *name, job_handler_list_u8_t *value);
 // Stores that a try of an open step has failed, and discards the jobs that were enqueued in it. `tries` is how often
 // the step may fail, by default the job's `max-attempts`.
@@ -503,9 +507,12 @@ extern void jobq_handler_workflow_reach(job_handler_list_string_t *names);
 // Returns whether the job takes the new branch of a change to its workflow. That is false if earlier attempts went
 // past this place without the call, and true otherwise. Every call with the same `id` in a job has the same answer.
 // 
-// `parent` is as in `begin`. A true answer is stored as the step `patch:ID`. A replay needn't ask again. If it goes
-// on to new work without asking, and nothing else has begun since the answer, that step is deleted.
+// `parent` is as in `begin`. A true answer is stored as the step `patch:ID`, which a replay must reach like any
+// other. Code that doesn't ask about the patch therefore can't continue the job.
 extern bool jobq_handler_workflow_patched(job_handler_string_t *id, job_handler_string_t *maybe_parent);
+// Takes the place of `patched` in a handler that has only the new branch left. It reaches `patch:ID` if the job has
+// that step. A new job gets the step `retired:ID`, for which `patched` is true, but which no replay has to reach.
+extern void jobq_handler_workflow_retire_patch(job_handler_string_t *id, job_handler_string_t *maybe_parent);
 // Ends the attempt, and makes the job dead with this error. For a mistake that the handler must not catch, such as
 // a value that the SDK can't serialize.
 extern void jobq_handler_workflow_abort(job_handler_string_t *message);
@@ -516,7 +523,8 @@ extern void jobq_handler_workflow_diverge(job_handler_string_t *message);
 // may be passed to a later call. Only a `backoff` may be awaited inside a step.
 // 
 // Until one is over, the call doesn't return: the host ends the attempt as snoozed or continued, so a handler can't
-// ignore the wait. Nothing is unwound or flushed, and open steps are interrupted.
+// ignore the wait. Nothing is unwound or flushed, and open steps are interrupted. The job is dead instead if a file in
+// a granted directory is open for writing, because the guest's buffers would be lost.
 extern void jobq_handler_workflow_wait_for_first(jobq_handler_workflow_list_wait_t *waits, jobq_handler_workflow_first_wait_t *ret);
 // Like `wait-for-first`, but doesn't suspend the job. For a handler that has other work to do meanwhile.
 extern void jobq_handler_workflow_poll_waits(jobq_handler_workflow_list_wait_t *waits, jobq_handler_workflow_polled_t *ret);

@@ -36,7 +36,7 @@ pub(crate) struct Args {
     /// The new priority, from -32768 to 32767. Higher priorities run first
     #[arg(long, value_name = "N", value_parser = parse::priority, allow_negative_numbers = true)]
     priority: Option<Priority>,
-    /// The new payload: JSON text, `@FILE`, or `-` for standard input. Completed steps keep their results
+    /// The new payload: JSON text, `@FILE`, or `-` for standard input. Completed steps keep their results, but signals are deleted
     #[arg(long, value_name = "JSON")]
     payload: Option<String>,
     /// The new maximum number of attempts. The job always gets at least one more

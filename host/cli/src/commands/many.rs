@@ -126,7 +126,8 @@ impl Change<'_> {
         }
         drop(line);
 
-        sum.gone = dry_run.matched.saturating_sub(sum.changed + sum.key_taken + sum.no_step + sum.kept);
+        sum.gone =
+            dry_run.matched.saturating_sub(sum.changed + sum.key_taken + sum.no_step + sum.parent_failed + sum.kept);
         sum.left = dry_run.left;
         report_skipped(&sum);
         self.report_left(sum.left.as_ref());
@@ -218,6 +219,10 @@ fn report_skipped(sum: &Batch) {
     }
     if sum.no_step > 0 {
         print_stderr(format!("skipped {}: no such step, or a retry might not reach it", jobs(sum.no_step)));
+    }
+    if sum.parent_failed > 0 {
+        let remedy = "retry the parent, or name the job by its id to run it without the parent";
+        print_stderr(format!("skipped {}: a parent didn't complete; {remedy}", jobs(sum.parent_failed)));
     }
     if sum.gone > 0 {
         print_stderr(format!("skipped {}: changed in the meantime", jobs(sum.gone)));

@@ -12,7 +12,8 @@ pub(crate) const HELP: &str = "\
 Filters select dead jobs, unless you pass `--status`. A retried job keeps its
 id, and skips the steps that it has completed unless you pass `--from` or
 `--fresh`. A failed step is tried again, unless another step or wait began
-after the handler received its failure.
+after the handler received its failure. Filters skip a job whose parent didn't
+complete. If you name such a job by its id, it runs without that parent.
 
 Examples:
   jobq retry 0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10
@@ -28,7 +29,7 @@ pub(crate) const USAGE: &str = "jobq retry <ID>... [--fresh|--from STEP] [--dry-
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Discard all step results, so that the job starts over
+    /// Discard all step results and signals, so that the job starts over
     #[arg(long)]
     fresh: bool,
     /// Discard the results of this step and of the steps that started after it

@@ -93,7 +93,7 @@ fn describe(SentSignal { id, name, duplicate }: &SentSignal) -> String {
     let id = cell(id, 255);
     let name = cell(name, 128);
     if *duplicate {
-        format!("duplicate: job {id} already has a signal `{name}`, and keeps its first value")
+        format!("duplicate: job {id} already has the signal `{name}` with this value")
     } else {
         format!("sent the signal `{name}` to job {id}")
     }

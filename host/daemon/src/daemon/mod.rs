@@ -1,6 +1,7 @@
 //! Starts, reloads and stops the parts of a daemon.
 
 mod http;
+mod misfits;
 mod start;
 mod startup_check;
 
@@ -9,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::{Store, StoreError};
+use jobq_sandbox::Sandbox;
 use jobq_sandbox::plugins::{Approvals, Compiler, Registry, State, UploadLoader};
 use jobq_worker::{EndedAttempt, Health, Pool, Setup, WorkerOptions, final_flush};
 use tokio::sync::{Notify, broadcast, mpsc, watch};
@@ -43,6 +45,7 @@ pub struct Daemon {
     slots: NonZeroU32,
     settings: Settings,
     store: Arc<dyn Store>,
+    sandbox: Arc<Sandbox>,
     registry: Arc<Registry>,
     pool: Pool,
     http: Http,
@@ -51,6 +54,7 @@ pub struct Daemon {
     deployments: Arc<Loader>,
     reloader: AbortOnDropHandle<()>,
     _startup_check: Option<AbortOnDropHandle<()>>,
+    _misfits: AbortOnDropHandle<()>,
     reload_signal: Arc<Notify>,
     updates: mpsc::Receiver<Update>,
     tenant_changes: watch::Receiver<()>,
@@ -106,14 +110,16 @@ impl Daemon {
 
         let address = if options.is_one_off { None } else { settings.server.listen };
         let (startup, check) = startup_check::begin(store.clone(), registry.clone(), deployments.clone());
-        let mut http = Http::at(address, registry.clone(), deployments.clone(), sandbox, startup);
+        let mut http = Http::at(address, registry.clone(), deployments.clone(), sandbox.clone(), startup);
         http.start(&settings, &store, &pool).await;
         let startup_check =
             if options.is_one_off { None } else { Some(AbortOnDropHandle::new(pool.health().spawn(check))) };
+        let misfits = AbortOnDropHandle::new(pool.health().spawn(misfits::watch(store.clone(), registry.clone())));
         Ok(Self {
             slots: settings.worker.concurrency,
             settings,
             store,
+            sandbox,
             registry,
             pool,
             http,
@@ -122,6 +128,7 @@ impl Daemon {
             deployments,
             reloader,
             _startup_check: startup_check,
+            _misfits: misfits,
             reload_signal,
             updates,
             tenant_changes,
@@ -222,6 +229,13 @@ impl Daemon {
                 _ = self.supervise() => finished.await,
             };
             drop(self.reloader);
+            tokio::select! {
+                biased;
+                () = self.sandbox.close_idle_instances() => {}
+                () = final_flush(grace_end, &force, Duration::ZERO) => {
+                    tracing::warn!("the exit hooks of reused instances didn't end in time, so what they had to flush may be lost");
+                }
+            }
             let reads = self.http.stop(final_flush(grace_end, &force, Duration::ZERO)).await;
             self.pool.retire(grace_end, &force).await;
             #[cfg(feature = "otlp")]

@@ -19,7 +19,7 @@ use super::app::App;
 use super::handlers::{
     changes, daemons, dashboard, dead, deployments, enqueue, events, health, history, jobs, logs, metrics, plugins,
     releases, reloads, schedules, session, signals, status, steps, tenants, types, usage, watch, work, work_batch,
-    work_steps, work_waits, workers,
+    work_history, work_steps, work_waits, workers,
 };
 use super::limits::capacity::Lane;
 use super::operation::signature::Signature;
@@ -503,9 +503,9 @@ fn working(routes: Routes) -> Routes {
         )
         .post(
             "/v1/work/step/history",
-            "Get the order in which a job's steps have ended",
+            "Get the outcomes of a job's steps, in the order in which they ended",
             |it| it.details(details::STEP_HISTORY).scoped().for_role(Role::Work).repeatable().lock_timeout(),
-            work_steps::history,
+            work_history::history,
         )
         .post(
             "/v1/work/step/wait-for-first",
@@ -531,6 +531,12 @@ fn working(routes: Routes) -> Routes {
             "Snooze a job without counting the attempt",
             |it| it.scoped().for_role(Role::Work),
             work::snooze,
+        )
+        .post(
+            "/v1/work/requeue",
+            "Hand back a job that the worker's shutdown has interrupted",
+            |it| it.details(details::REQUEUE).scoped().for_role(Role::Work),
+            work::requeue,
         )
 }
 

@@ -102,6 +102,9 @@ pub enum DeployError {
     /// A tenant has asked for an external type.
     #[error("a tenant's types run in the sandbox, so they can't have `handler = \"external\"`")]
     ExternalTenant,
+    /// A schedule or a waiting job doesn't fit a typed export. The text says how.
+    #[error("{0}")]
+    Misfit(String),
     /// A schedule may not be changed. The text says why.
     #[error("{0}")]
     Schedule(String),

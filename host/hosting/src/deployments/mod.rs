@@ -12,6 +12,7 @@ pub(crate) mod error;
 mod in_progress;
 pub(crate) mod language;
 pub(crate) mod loader;
+mod payloads;
 pub(crate) mod release;
 mod rollback;
 pub(crate) mod schedules;

@@ -33,6 +33,8 @@ pub struct ReleaseDraft {
     pub is_whole_project: bool,
     /// The additional changes that a rollback makes.
     pub(super) undoing: Option<Undoing>,
+    /// Whether the versions have been deployed before.
+    pub(super) is_restoring: bool,
 }
 
 /// The parts of a release that only a rollback has.
@@ -96,7 +98,11 @@ pub(super) struct Plan {
 impl ReleaseDraft {
     /// Returns the draft of a release that deploys `types` and sets `schedules`.
     pub const fn new(types: BTreeMap<JobType, Draft>, schedules: Vec<ScheduleSpec>) -> Self {
-        Self { types, schedules, is_whole_project: false, undoing: None }
+        Self { types, schedules, is_whole_project: false, undoing: None, is_restoring: false }
+    }
+
+    pub(super) const fn is_rollback(&self) -> bool {
+        self.is_restoring || self.undoing.is_some()
     }
 
     /// Returns the names of its job types, including those that its schedules use.
@@ -140,8 +146,12 @@ impl Deployer<'_> {
 
             let purpose = if is_dry_run { Purpose::DryRun } else { Purpose::Deployment };
             for checked in &new_versions {
-                self.load(checked, purpose).await.map_err(|error| error.about(&checked.new.job_type))?;
+                let job_type = &checked.new.job_type;
+                if let Some(plugin) = self.load(checked, purpose).await.map_err(|error| error.about(job_type))? {
+                    self.check_payloads(draft, &release, job_type, &plugin).await?;
+                }
             }
+            self.check_new_schedules(draft, &release, &new_versions).await?;
             if is_dry_run {
                 return Ok(outcome);
             }
@@ -181,7 +191,8 @@ impl Deployer<'_> {
         let versions = self.store.deployments(job_type.clone()).await?;
         let found = versions.into_iter().find(|deployment| deployment.version.number == number);
         let deployment = found.ok_or_else(|| DeployError::NoVersion(job_type.clone(), number))?;
-        Ok(ReleaseDraft::new([(job_type.clone(), Draft::of(deployment, precondition)?)].into(), Vec::new()))
+        let types = [(job_type.clone(), Draft::of(deployment, precondition)?)].into();
+        Ok(ReleaseDraft { is_restoring: true, ..ReleaseDraft::new(types, Vec::new()) })
     }
 
     /// Deletes every version of a type.
@@ -253,7 +264,7 @@ impl Deployer<'_> {
         if missing.is_empty() { Ok(plan) } else { Err(DeployError::MissingCode(missing.into_iter().collect())) }
     }
 
-    fn owner_of(&self, draft: &ReleaseDraft) -> Result<CodeOwner, DeployError> {
+    pub(super) fn owner_of(&self, draft: &ReleaseDraft) -> Result<CodeOwner, DeployError> {
         if let Some(undoing) = &draft.undoing {
             return Ok(undoing.owner.clone());
         }

@@ -124,7 +124,7 @@ impl Deployer<'_> {
             }
         }
         let undoing = Undoing { owner: owner.clone(), number, removed_types, removed_schedules, restored_schedules };
-        Ok(ReleaseDraft { types, schedules, is_whole_project: false, undoing: Some(undoing) })
+        Ok(ReleaseDraft { types, schedules, is_whole_project: false, undoing: Some(undoing), is_restoring: false })
     }
 
     async fn find_release(&self, owner: &CodeOwner, number: Option<u64>) -> Result<(Release, Later), DeployError> {

@@ -157,15 +157,16 @@ impl Deployer<'_> {
     }
 
     /// Loads the code of a new version, and checks that it can start.
-    pub(super) async fn load(&self, checked: &Checked, purpose: Purpose) -> Result<(), DeployError> {
+    pub(super) async fn load(&self, checked: &Checked, purpose: Purpose) -> Result<Option<Plugin>, DeployError> {
         let Checked { new: NewDeployment { job_type, spec, .. }, code, resolved, .. } = checked;
-        let Some(loader) = self.loader else { return Ok(()) };
+        let Some(loader) = self.loader else { return Ok(None) };
         if !spec.has_code() {
-            return Ok(());
+            return Ok(None);
         }
         check_fits_sandbox(&resolved.options.limits, loader.sandbox.options())?;
         let version = loader.load_code(purpose, job_type, spec, resolved, self.read_code(code)).await?;
-        check_can_start(version.plugin(), &resolved.options)
+        check_can_start(version.plugin(), &resolved.options)?;
+        Ok(Some(version.plugin().clone()))
     }
 
     async fn secrets(

@@ -43,15 +43,8 @@ impl<E: Engine> Admin for E {
         payload: Payload,
     ) -> Result<Retried, StoreError> {
         let id = id.clone();
-        let edit = Edit { payload: Some(payload), ..Edit::default() };
-        self.write_for(context, BatchOrder::First, async move |tx| {
-            let retried = retry::one(tx, &id, &steps).await?;
-            if matches!(retried, Retried::From(_)) {
-                edit::edit(tx, &id, &edit).await?;
-            }
-            Ok(retried)
-        })
-        .await
+        self.write_for(context, BatchOrder::First, async move |tx| retry::with_payload(tx, &id, &steps, &payload).await)
+            .await
     }
 
     async fn edit(&self, context: &WriteContext, id: &Id, edit: Edit) -> Result<Edited, StoreError> {

@@ -91,16 +91,6 @@ impl<E: Engine> Executor for E {
         self.write_for(context, order, async move |tx| steps::store_patch(tx, &marker).await).await
     }
 
-    async fn drop_patches(
-        &self,
-        context: &WriteContext,
-        lease: Lease,
-        markers: Vec<String>,
-    ) -> Result<StepWrite, StoreError> {
-        let order = BatchOrder::Row(lease.job);
-        self.write_for(context, order, async move |tx| steps::drop_patches(tx, &lease, &markers).await).await
-    }
-
     async fn aliases(&self, job: JobRef) -> Result<HashMap<Id, Id>, StoreError> {
         self.read(async move |tx| aliases::holders(tx, job).await).await
     }

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use super::backend::Engine;
 use crate::liveness::started::StartNotes;
 use crate::ops::dispatch::obstacle;
-use crate::ops::lifecycle::{attempts, changes, dependencies, logs, steps, wait_state};
+use crate::ops::lifecycle::{aliases, attempts, changes, dependencies, logs, steps, wait_state};
 use crate::ops::query::{find, list, origins, select};
 use crate::{
     AttemptPage, ChangeCursor, Filter, Id, Inspector, Job, JobLink, JobSummary, LogCursor, LogPage, ManualChange,
@@ -28,6 +28,11 @@ impl<E: Engine> Inspector for E {
     async fn resolve_end(&self, end: &Id) -> Result<Resolved, StoreError> {
         let end = end.clone();
         self.read(async move |tx| find::resolve_end(tx, &end).await).await
+    }
+
+    async fn alias(&self, id: &Id) -> Result<Option<Id>, StoreError> {
+        let id = id.clone();
+        self.read(async move |tx| aliases::target(tx, &id).await).await
     }
 
     async fn find(&self, id: &Id) -> Result<Option<Job>, StoreError> {

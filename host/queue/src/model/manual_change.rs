@@ -31,10 +31,17 @@ pub fn retry_detail(was: Status, steps: &DropSteps) -> String {
     }
 }
 
+/// Describes the deletion of a job's signals, because it has a new payload or starts over.
+pub fn dropped_signals_detail(mut names: Vec<String>) -> String {
+    names.sort();
+    format!("deleted the signals `{}`; send them again if they still apply", names.join("`, `"))
+}
+
 /// New values for a waiting job. A field that is `None` keeps its current value.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Edit {
-    /// The input of the job's handler. Steps that are finished keep their results.
+    /// The input of the job's handler. Steps that are finished keep their results. A different payload deletes the job's
+    /// signals.
     pub payload: Option<Payload>,
     /// The job's priority. Higher values are claimed first.
     pub priority: Option<Priority>,
@@ -64,12 +71,14 @@ impl Edit {
 }
 
 /// The result of an edit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Edited {
     /// The job has the new values.
     Done,
     /// A job in this state can't be edited.
     Forbidden(Status),
+    /// The payload can't change, because the handler has received the signal with this name.
+    Signalled(String),
     /// There is no such job.
     NotFound,
 }

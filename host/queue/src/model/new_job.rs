@@ -95,6 +95,9 @@ pub struct NewJob {
     pub trace_parent: Option<TraceParent>,
     /// The job whose handler adds it. The store sets this for follow-ups. Default: none.
     pub enqueued_by: Option<Id>,
+    /// Whether a handler has already been given `id`. If the job turns out not to be inserted, `id` then becomes an
+    /// [alias](crate::Inspector::alias) of the job that holds its key. Default: `false`.
+    pub is_id_known: bool,
 }
 
 impl NewJob {
@@ -118,6 +121,7 @@ impl NewJob {
             after: Vec::new(),
             trace_parent: None,
             enqueued_by: None,
+            is_id_known: false,
         }
     }
 

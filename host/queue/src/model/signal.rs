@@ -64,6 +64,11 @@ impl Signal {
     pub fn value(&self) -> &str {
         self.value.as_str()
     }
+
+    /// Returns whether `json` is this signal's value, apart from whitespace.
+    pub fn has_value(&self, json: &str) -> bool {
+        self.value.is_same(json)
+    }
 }
 
 /// The job that a signal is addressed to.
@@ -80,8 +85,10 @@ pub enum Recipient {
 pub enum Delivery {
     /// The signal is stored, and any wait for it will return its value.
     Delivered,
-    /// The job already has a signal with this name.
+    /// The job already has this signal, with the same value. It may have finished since.
     Duplicate,
+    /// The job already has a signal with this name and another value.
+    Conflict,
     /// The job has completed or was cancelled. A dead job accepts signals, because it may be retried.
     Finished(Status),
     /// The job's wait for this signal has timed out.

@@ -29,6 +29,9 @@ pub struct StepRecord {
     pub position: u32,
     /// The place of the step's outcome in the order in which the handler received outcomes, if it has one.
     pub turn: Option<u32>,
+    /// The turn of the latest outcome when the step first began, or 0 if there was none. `None` for the marker of a
+    /// patch, and for a step from jobq 0.4.0 or earlier.
+    pub begun_after: Option<u32>,
     /// Why the latest try failed.
     pub error: Option<String>,
     /// Whether another step or wait began after the handler had received this failure, and so may have acted on it.
@@ -86,6 +89,8 @@ pub struct StoredStep {
     pub value: Option<Vec<u8>>,
     /// The [details](StepFail::details) of the step's error.
     pub details: Option<String>,
+    /// The [temporary files](StepFinish::tmp_files) of a finished step.
+    pub tmp_files: Option<String>,
 }
 
 /// A request to begin a try of a step.
@@ -114,6 +119,8 @@ pub struct StepFinish {
     pub name: String,
     /// The step's value, which later attempts get instead of running the step.
     pub value: Vec<u8>,
+    /// Describes what the step has left in its attempt's temporary directory. The store doesn't interpret it.
+    pub tmp_files: Option<String>,
     /// Jobs to enqueue in the same transaction, unless the step was already finished. A follow-up with the running
     /// job's own type and unique key takes over that key, and waits until the running job has finished.
     pub follow_ups: Vec<NewJob>,

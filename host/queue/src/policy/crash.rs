@@ -1,16 +1,18 @@
 //! Decides which job is to blame when a worker crashes. Pure: no clock, no I/O.
 //!
 //! Each job counts the crashes that interrupted it. After two it is a suspect, and workers isolate it. A suspect is
-//! guilty if its worker crashes while running nothing else. Every other job is requeued without using an attempt.
+//! guilty if its worker crashes while running nothing else. Every other job is requeued without using an attempt,
+//! unless it must not be repeated.
 //!
 //! An external worker counts as crashed if it [loses several attempts together](super::lost_together). Nothing shows
 //! that a job was the cause, so an attempt that it loses alone only counts towards the job's retry policy.
 
 use rustix::process::Signal;
 
+use super::retry::not_repeated;
 use crate::{
     AttemptFailure, AttemptRules, Crashes, Digest, Id, JobRef, JobType, Lease, Next, Outcome, Receipt, Rescued, Status,
-    Timestamp, Tries, WorkerName,
+    Timestamp, WorkerName,
 };
 
 /// What a worker records when it dies from an abort or a fault. A worker that is killed records nothing.
@@ -68,11 +70,9 @@ impl Lost {
 
     /// Requeues a job that an external worker lost together with others, without counting the attempt.
     ///
-    /// Returns `None` if the attempt must count, because even a first lost attempt would make the job dead. That is how
-    /// `max_attempts = 1` and `dead_on = ["lost"]` keep a lost attempt from being repeated.
+    /// Returns `None` if the job [may not be repeated](crate::RetryPolicy::may_repeat).
     pub fn spare(&self, now: Timestamp) -> Option<Verdict> {
-        let first_try = Tries { attempt: 1, forgiven: 0, max_attempts: self.max_attempts, earlier: &[], warm: false };
-        if self.rules.of_type.retry.after_failure(Outcome::Lost, first_try, None, 0.0) == Next::Dead {
+        if !self.may_repeat() {
             return None;
         }
         let receipt = self.receipt(now)?;
@@ -81,6 +81,10 @@ impl Lost {
             receipt.lease.worker
         );
         Some(Verdict { receipt, error, crashes: self.crashes.and_one_more(), outcome: Outcome::Requeued })
+    }
+
+    fn may_repeat(&self) -> bool {
+        self.rules.of_type.retry.may_repeat(self.max_attempts)
     }
 
     /// Returns the receipt that the worker couldn't write, or `None` if no worker can have claimed the row.
@@ -142,14 +146,12 @@ impl Crash {
 
         let ran_alone = self.alone.filter(|suspect| suspect.job == job && suspect.token == token);
         let guilty = if crashes.is_suspect() { ran_alone } else { None };
-        let dead_on = &lost.rules.of_type.retry.dead_on;
         let outcome = if guilty.is_some() {
             Outcome::Trapped
-        } else if dead_on.contains(&Outcome::Lost) {
-            // Listing `lost` in `dead_on` promises that an interrupted attempt is never repeated.
-            Outcome::Lost
-        } else {
+        } else if lost.may_repeat() {
             Outcome::Requeued
+        } else {
+            Outcome::Lost
         };
         let crashes = crashes.and_one_more();
         let error = self.error(outcome, &receipt.lease, crashes);
@@ -167,7 +169,7 @@ impl Crash {
                 "this job crashed the daemon ({signal}): it was running during {crashes} crashes, the last time alone\n\
                  No handler should be able to do that. Please report it as a bug in jobq."
             ),
-            Outcome::Lost => format!("lost: worker `{worker}` crashed ({signal}), and `dead_on` lists `lost`"),
+            Outcome::Lost => not_repeated(&format!("worker `{worker}` crashed ({signal})")),
             _ => format!("the daemon crashed ({signal}), so this attempt on `{worker}` doesn't count"),
         }
     }

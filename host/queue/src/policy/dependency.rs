@@ -11,7 +11,7 @@ pub enum DependencyState {
     Met,
     /// The parent did not complete, so the job was cancelled. Retrying the parent revives the job.
     Broken,
-    /// The parent did not complete, but the job was retried manually and runs without it.
+    /// The parent did not complete, but the job was retried by its id and runs without it.
     Waived,
 }
 
@@ -128,6 +128,8 @@ pub struct Relative {
 pub struct Relatives {
     /// The first [`Relatives::LISTED`] jobs that the job waits for, in order of insertion.
     pub parents: Vec<Relative>,
+    /// Whether any of its dependencies is [waived](DependencyState::Waived), even one on a parent that isn't listed.
+    pub lacks_parent: bool,
     /// The first [`Relatives::LISTED`] jobs that wait for the job, by dependency state and then oldest first.
     pub children: Vec<Relative>,
     /// The last [`Relatives::LISTED`] jobs that the job's handler added, oldest first.

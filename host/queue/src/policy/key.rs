@@ -6,8 +6,8 @@
 //!    has started adds one successor, which takes over the key when the holder finishes and can't start before.
 //! 3. Listing and cancelling by key find both jobs, and a signal by key goes to the holder, but is refused if the
 //!    holder has a successor and isn't waiting for that signal.
-//! 4. If the key passes straight to a successor, or to a follow-up of the holder, so do the signals that the holder
-//!    hasn't read, unless the new job has one of that name or has no room.
+//! 4. If the key passes straight to a job that has the same payload, or that the holder has enqueued, so do the signals
+//!    that the holder hasn't read, unless the new job has one of that name or has no room.
 //!
 //! Only a holder can be claimed, and a unique index allows one unfinished holder per key. Two jobs with one key can
 //! therefore never be leased at once, whichever program inserted them. The indexes `jobs__key` and `jobs__unique_until`
@@ -15,9 +15,16 @@
 
 use super::wait::Inbox;
 use crate::Signal;
+use crate::model::value::payload::is_same_json;
 
 /// The reason that pruning reports for keeping completed jobs whose `unique_for` hasn't ended.
 pub const KEY_IS_HELD: &str = "they still hold their unique keys";
+
+/// Returns whether the signals that were sent for the holder's payload `old` apply to the job that takes over its key,
+/// with the payload `new`. A follow-up of the holder is the same workflow, which has chosen to continue in a new job.
+pub fn inherits_signals(old: &str, new: &str, is_follow_up: bool) -> bool {
+    is_follow_up || is_same_json(old, new)
+}
 
 /// Returns the names of the holder's `unread` signals that pass to the job that takes over its key. That job keeps the
 /// signals that it has `received` itself, and gets no more than [`Signal::MAX_PER_JOB`] in total.

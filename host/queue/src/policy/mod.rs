@@ -6,6 +6,7 @@ pub mod expiry;
 pub mod key;
 pub mod limits;
 pub mod lost_together;
+pub mod race;
 pub mod replace;
 pub mod rerun;
 pub mod retry;

@@ -7,7 +7,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::{Retried, StepRecord};
+use crate::{DropSteps, Retried, StepRecord, WaitKind};
 
 /// Returns the names of the steps whose outcomes a manual retry discards, so that the next attempt tries them again.
 ///
@@ -25,6 +25,18 @@ pub fn reopened(steps: &[StepRecord]) -> HashSet<&str> {
         }
     }
     reopened
+}
+
+/// Returns the first of the job's `signals` that its handler has received, in a wait that isn't `dropped`.
+pub fn first_replayed_signal(steps: &[StepRecord], signals: &[String], dropped: &DropSteps) -> Option<String> {
+    let is_kept = |step: &&StepRecord| match dropped {
+        DropSteps::None => true,
+        DropSteps::From(first) => step.name != *first,
+        DropSteps::All => false,
+    };
+    let is_received =
+        |step: &&StepRecord| step.wait == Some(WaitKind::Signal) && step.is_settled() && signals.contains(&step.name);
+    steps.iter().take_while(is_kept).find(is_received).map(|step| step.name.clone())
 }
 
 /// Returns why a job can't be retried from the step `name`, or `None` if it can.

@@ -161,6 +161,14 @@ impl RetryPolicy {
         Next::Retry(asked.unwrap_or_else(|| self.delay(outcome, tries, chance)))
     }
 
+    /// Returns whether a job may run again after an interruption that isn't its fault, such as a shutdown. It may not
+    /// if even a first lost attempt would make it dead, as with `max_attempts = 1` or `dead_on = ["lost"]`. `own` is
+    /// the job's own limit of attempts.
+    pub fn may_repeat(&self, own: Option<u32>) -> bool {
+        let first_try = Tries { attempt: 1, forgiven: 0, max_attempts: own, earlier: &[], warm: false };
+        self.after_failure(Outcome::Lost, first_try, None, 0.0) != Next::Dead
+    }
+
     /// Returns the backoff after an attempt that has failed with `outcome`.
     pub fn delay(&self, outcome: Outcome, tries: Tries<'_>, chance: f64) -> Duration {
         match self.by_outcome.get(&outcome).and_then(|policy| policy.backoff) {
@@ -175,6 +183,14 @@ impl RetryPolicy {
     pub fn last_attempt(&self, own: Option<u32>, forgiven: u32, attempt: u32) -> u32 {
         own.unwrap_or(self.max_attempts).saturating_add(forgiven).max(attempt)
     }
+}
+
+/// Returns the error of a job that [may not be repeated](RetryPolicy::may_repeat) after the interruption `cause`.
+pub fn not_repeated(cause: &str) -> String {
+    format!(
+        "lost: {cause}. The job may have had its effects, and its `max_attempts` or `dead_on` forbids a repeat. If it \
+         had none, `jobq retry ID` runs it again"
+    )
 }
 
 /// Why an attempt is lost.

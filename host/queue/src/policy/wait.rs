@@ -30,6 +30,8 @@ pub struct Inbox {
     pub count: usize,
     /// Whether the job has already received a signal with this name.
     pub has_name: bool,
+    /// Whether that signal also has the same value.
+    pub has_value: bool,
     /// Whether a wait for this name has ended or is past its deadline.
     pub is_closed: bool,
 }
@@ -40,10 +42,12 @@ impl Inbox {
     /// A signal that arrives after the wait's deadline is rejected, even if the job hasn't run since and so hasn't seen
     /// the timeout yet.
     pub const fn accept(self) -> Delivery {
-        if !self.status.accepts_signals() {
+        if self.has_value {
+            Delivery::Duplicate
+        } else if !self.status.accepts_signals() {
             Delivery::Finished(self.status)
         } else if self.has_name {
-            Delivery::Duplicate
+            Delivery::Conflict
         } else if self.is_closed {
             Delivery::TimedOut
         } else if self.count >= Signal::MAX_PER_JOB {

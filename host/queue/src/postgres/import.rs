@@ -23,12 +23,13 @@ use crate::sqlite::files::export::Export;
 use crate::{OpenMode, sqlite};
 
 /// The tables to move. The status of daemons isn't moved, nor are the counts that can be recomputed from the jobs.
-const TABLES: [&str; 25] = [
+const TABLES: [&str; 26] = [
     "jobs",
     "jobs__attempts",
     "jobs__logs",
     "jobs__steps",
     "jobs__signals",
+    "jobs__aliases",
     "jobs__changes",
     "jobs__after",
     "jobs__types",

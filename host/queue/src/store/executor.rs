@@ -99,14 +99,6 @@ pub trait Executor: Send + Sync + 'static {
     /// Stores the [marker](crate::StepRecord::is_patch) of a patch. If it exists, only its fencing token is updated.
     async fn store_patch(&self, context: &WriteContext, marker: StepBegin) -> Result<StepWrite, StoreError>;
 
-    /// Deletes the markers with these names.
-    async fn drop_patches(
-        &self,
-        context: &WriteContext,
-        lease: Lease,
-        markers: Vec<String>,
-    ) -> Result<StepWrite, StoreError>;
-
     /// Returns the ids that the steps of `job` have given to follow-ups whose unique keys turned out to be taken, each
     /// with the id of the key's holder. Never writes.
     async fn aliases(&self, job: JobRef) -> Result<HashMap<Id, Id>, StoreError>;

@@ -24,6 +24,9 @@ pub trait Inspector: Send + Sync + 'static {
     /// Resolves the end of an id. No index can find it, so this reads the id of every job.
     async fn resolve_end(&self, end: &Id) -> Result<Resolved, StoreError>;
 
+    /// Returns the job that `id` stands for, if a handler was given `id` for a follow-up job whose key that job held.
+    async fn alias(&self, id: &Id) -> Result<Option<Id>, StoreError>;
+
     /// Returns the job with this id, or `None` if it doesn't exist.
     async fn find(&self, id: &Id) -> Result<Option<Job>, StoreError>;
 

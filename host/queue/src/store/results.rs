@@ -48,6 +48,8 @@ pub enum Retried {
     NoStep(Vec<String>),
     /// The next attempt might not reach the given step, because it would replay the step or wait with this name.
     HiddenBy(String),
+    /// The payload can't change, because the next attempt would replay the signal with this name.
+    Signalled(String),
     /// There is no such job.
     NotFound,
 }
@@ -105,6 +107,8 @@ pub struct BulkResult {
     pub key_taken: usize,
     /// The number of jobs that were skipped because they don't have the step to retry from, or might not reach it.
     pub no_step: usize,
+    /// The number of jobs that were skipped because a parent that they need has ended without completing.
+    pub parent_failed: usize,
 }
 
 impl std::ops::AddAssign for BulkResult {
@@ -113,6 +117,7 @@ impl std::ops::AddAssign for BulkResult {
         self.gone += other.gone;
         self.key_taken += other.key_taken;
         self.no_step += other.no_step;
+        self.parent_failed += other.parent_failed;
     }
 }
 

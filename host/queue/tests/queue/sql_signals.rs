@@ -65,10 +65,25 @@ async fn bad_signals_are_refused_at_the_same_limits_as_in_the_store() {
         run(insert(&id, &number.to_string(), "1")).await.unwrap();
     }
     assert!(run(insert(&id, "one more", "1")).await.unwrap_err().contains("too many signals"));
-    run(insert(&id, "7", "2") + " ON CONFLICT DO NOTHING").await.unwrap();
-    let signals = queue.store.waits(&id).await.unwrap().signals;
-    assert_eq!(signals.len(), Signal::MAX_PER_JOB);
-    assert!(signals.iter().all(|signal| signal.preview != "2"));
+    run(insert(&id, "7", "1") + " ON CONFLICT DO NOTHING").await.unwrap();
+    assert_eq!(queue.store.waits(&id).await.unwrap().signals.len(), Signal::MAX_PER_JOB);
+}
+
+#[test]
+async fn a_repeated_signal_must_have_the_same_value_apart_from_whitespace() {
+    let (queue, application) = open().await;
+    let id = queue.running().await.id;
+    let send = async |value: &str| {
+        let sql = insert(&id, "go", value) + " ON CONFLICT DO NOTHING";
+        application.try_execute(&sql, &sql).await
+    };
+    let first = r#"{"by":"a \" b","sum":[1,2]}"#;
+    send(first).await.unwrap();
+    send(r#" { "by": "a \" b", "sum": [1, 2] }"#).await.unwrap();
+    for other in [r#"{"by":"a \"b","sum":[1,2]}"#, r#"{"by":"a \" b","sum":[12]}"#, "null"] {
+        assert!(send(other).await.unwrap_err().contains("with another value"), "{other}");
+    }
+    assert_eq!(queue.store.waits(&id).await.unwrap().signals[0].preview, first);
 }
 
 #[test]

@@ -84,6 +84,7 @@ fn check(store: &mut StoreContextMut<'_, Host>) -> Result<Next, Halt> {
 }
 
 fn before_call(store: &mut StoreContextMut<'_, Host>) -> wasmtime::Result<Next> {
+    store.data_mut().attempt.has_called_host = true;
     // A host function gets only the store's data, and so can't ask for the fuel itself.
     if store.data().attempt.fuel_left.is_some() {
         store.data_mut().attempt.fuel_left = store.get_fuel().ok();

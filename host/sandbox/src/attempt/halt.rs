@@ -75,7 +75,7 @@ impl Halt {
 
 /// Runs `work` until it ends, the deadline passes or the attempt is stopped. Pass a large future pinned, so that it
 /// isn't copied into this one.
-pub(super) async fn until<T>(
+pub(crate) async fn until<T>(
     deadline: Instant,
     handle: &AttemptHandle,
     work: impl Future<Output = T>,

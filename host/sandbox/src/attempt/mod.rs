@@ -3,7 +3,7 @@
 pub(crate) mod call;
 mod checkpoint;
 pub(crate) mod debug_info;
-mod halt;
+pub(crate) mod halt;
 pub(crate) mod outcome;
 mod prepare;
 pub(crate) mod profile;
@@ -14,3 +14,4 @@ pub(crate) mod tasks;
 pub(crate) mod trace;
 pub(crate) mod trap;
 pub(crate) mod turns;
+mod unfinished;

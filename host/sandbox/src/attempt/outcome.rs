@@ -53,12 +53,14 @@ pub struct AttemptReport {
     pub peak_memory: u64,
     /// Whether the attempt ran in an instance that an earlier attempt had used.
     pub warm: bool,
+    /// Whether the handler may have had effects. It hasn't if its guest never called the host.
+    pub may_have_acted: bool,
 }
 
 impl AttemptReport {
     /// Creates a report that has no measurements except the duration.
     pub const fn unmeasured(outcome: GuestOutcome, duration: Duration) -> Self {
-        Self { outcome, duration, computed: None, fuel: None, peak_memory: 0, warm: false }
+        Self { outcome, duration, computed: None, fuel: None, peak_memory: 0, warm: false, may_have_acted: true }
     }
 }
 
@@ -67,7 +69,7 @@ impl AttemptReport {
 pub enum GuestOutcome {
     /// The handler returned a result.
     Completed(String),
-    /// The handler has done its work, but its result must not be stored. The text says why.
+    /// The handler has done its work, but its result can't be stored. The text says why.
     Withheld(String),
     /// The handler returned an error, or its return value was unusable.
     Failed {
@@ -101,15 +103,34 @@ pub enum GuestOutcome {
 impl GuestOutcome {
     /// Returns the outcome of a handler whose result contains the secret `name`.
     pub fn with_secret_in_result(name: &str) -> Self {
-        Self::Withheld(format!(
-            "the result is withheld, because it contains the secret {name}; remove it from the result or, if the \
-             match is accidental, use a more distinctive secret"
+        Self::withheld(&format!(
+            "it contains the secret {name}; remove it from the result or, if the match is accidental, use a more \
+             distinctive secret"
         ))
+    }
+
+    /// Returns the outcome of a handler whose result has `len` bytes, which is more than `max_result`.
+    pub fn with_large_result(len: u64, max_result: usize, remedy: &str) -> Self {
+        let limit = ByteSize::b(max_result as u64);
+        Self::withheld(&format!("it has {len} bytes, more than `max_result` allows ({limit}); raise that, or {remedy}"))
+    }
+
+    /// Returns the outcome of a handler that has done its work, but whose result can't be stored for this `reason`.
+    pub fn withheld(reason: &str) -> Self {
+        Self::Withheld(format!("the result is withheld, because {reason}"))
     }
 
     /// Returns whether the job completes, with or without a result.
     pub const fn is_completed(&self) -> bool {
         matches!(self, Self::Completed(_) | Self::Withheld(_))
+    }
+
+    /// Returns whether the handler has failed in a way that another attempt may cure.
+    pub(crate) const fn is_retried_failure(&self) -> bool {
+        matches!(
+            self,
+            Self::Failed { .. } | Self::Trapped(_) | Self::TimedOut(_) | Self::OutOfFuel(_) | Self::OutOfMemory(_)
+        )
     }
 
     /// A failure that is retried after the backoff of the type.
@@ -165,6 +186,11 @@ pub(crate) enum GuestReturn {
 }
 
 impl GuestReturn {
+    /// Returns the handler's error, if it has returned one.
+    pub(crate) fn ending(&self) -> Result<(), JobError> {
+        if let Self::Handler(Err(error)) = self { Err(error.clone()) } else { Ok(()) }
+    }
+
     /// Converts an error with which an import has ended the attempt on purpose. Returns any other error unchanged.
     pub(crate) fn from_import(error: wasmtime::Error) -> wasmtime::Result<Self> {
         match error.downcast::<EarlyReturn>() {
@@ -268,7 +294,7 @@ impl EndedAttempt<'_> {
         }
         match String::from_utf8(response.body) {
             Ok(body) => self.handler_returned(body),
-            Err(error) => not_utf8("the response body", error.utf8_error()),
+            Err(error) => GuestOutcome::withheld(&format!("it is not UTF-8 text: {}", error.utf8_error())),
         }
     }
 
@@ -305,7 +331,7 @@ impl EndedAttempt<'_> {
             Stdout::Whole(bytes) => match String::from_utf8(bytes) {
                 Ok(result) => GuestOutcome::Completed(result),
                 Err(error) => {
-                    GuestOutcome::failed(format!("the result is not UTF-8 text: {}; {USE_STDOUT}", error.utf8_error()))
+                    GuestOutcome::withheld(&format!("it is not UTF-8 text: {}; {USE_STDOUT}", error.utf8_error()))
                 }
             },
         }
@@ -526,7 +552,7 @@ impl EndedAttempt<'_> {
             return None;
         }
         if let Some(&error) = error.downcast_ref::<Utf8Error>() {
-            return Some(not_utf8("the return value of the handler", error));
+            return Some(GuestOutcome::failed(format!("the return value of the handler is not UTF-8 text: {error}")));
         }
         if !error.root_cause().to_string().contains(TOO_MUCH_DATA) {
             return None;
@@ -536,11 +562,9 @@ impl EndedAttempt<'_> {
         Some(GuestOutcome::Fatal(message))
     }
 
-    /// The outcome is fatal, because every retry would repeat the job's work and then fail in the same way.
     fn result_too_large(&self, len: u64) -> GuestOutcome {
-        let limit = ByteSize::b(self.limits.max_result as u64);
-        let remedy = if self.kind == Kind::Program { format!("; raise it, or {USE_STDOUT}") } else { String::new() };
-        GuestOutcome::Fatal(format!("the result is {len} bytes, more than `max_result` allows ({limit}){remedy}"))
+        let remedy = if self.kind == Kind::Program { USE_STDOUT } else { "return less" };
+        GuestOutcome::with_large_result(len, self.limits.max_result, remedy)
     }
 
     /// Builds the error message for a trap from three parts: the last output on stderr, the cause of the trap, and the
@@ -559,10 +583,6 @@ impl EndedAttempt<'_> {
             (message, more) => format!("{message}… ({more} more bytes)"),
         }
     }
-}
-
-fn not_utf8(what: &str, error: Utf8Error) -> GuestOutcome {
-    GuestOutcome::failed(format!("{what} is not UTF-8 text: {error}"))
 }
 
 /// Returns the outcome of an attempt for which the host couldn't provide `/tmp` or a system file.

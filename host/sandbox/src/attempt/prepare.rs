@@ -82,12 +82,16 @@ impl Sandbox {
             follow_ups: FollowUpGate::new(call.job_type.clone(), grants, services.follow_ups),
             steps: StepGate::new(services.steps, grants.secrets.clone()),
             returned: None,
-            secret_in_bytes: None,
+            is_suspended: false,
+            is_last: call.attempt >= call.max_attempts,
+            is_script: plugin.language().is_some(),
+            withheld: None,
             sample: None,
             times: Times { enqueued_at: call.enqueued_at, scheduled_at: call.scheduled_at, started_at },
             limits: limits.clone(),
             deadline,
             fuel_left: limits.fuel,
+            has_called_host: false,
             is_warm: false,
             is_reusable: false,
             retirement: None,
@@ -109,13 +113,15 @@ impl Sandbox {
         let mut wasi = wasi_builder(plugin.kind(), call, grants);
         let destination = add_command(&mut wasi, plugin.kind(), call, grants).await?;
 
-        if let Some(Instance { mut store, usage, .. }) = idle {
-            let checking = dirs_are_unchanged(&store.data_mut().files, &grants.dirs);
+        if let Some(mut idle) = idle {
+            let checking = dirs_are_unchanged(&idle.store.data_mut().files, &grants.dirs);
             if while_opening_dirs(&attempt.output, attempt.deadline, checking).await? {
+                let Instance { mut store, usage, .. } = idle;
                 store.data_mut().start_attempt(attempt, wasi);
                 return Ok(Prepared { store, stdout: None, usage: Some(usage) });
             }
             self.instances.count(Discard::Replaced);
+            Box::pin(idle.run_exit_hooks()).await;
         }
 
         let (host, stdout) = self.new_host(plugin, grants, attempt, wasi, destination).await?;

@@ -12,8 +12,9 @@ use super::halt::{Interrupt, until};
 use super::outcome::{AttemptReport, EndedAttempt, GuestOutcome, GuestReturn};
 use super::prepare::Prepared;
 use super::state::{Attempt, Host};
-use super::trace;
+use super::{trace, unfinished};
 use crate::attempt_handle::AttemptHandle;
+use crate::bindings::jobq::handler::types::JobError;
 use crate::command::Command;
 use crate::engine::Sandbox;
 use crate::grants::Grants;
@@ -23,6 +24,7 @@ use crate::output::Output;
 use crate::output::stdout_file::StdoutFile;
 use crate::reuse::discard::Discard;
 use crate::reuse::instance::{Instance, Key, Usage};
+use crate::reuse::warm_failures::Observed;
 use crate::services::Services;
 use crate::services::step_gate::StepGate;
 
@@ -46,9 +48,6 @@ const LARGE_MEMORY: usize = 256 << 20;
 /// calls and when a portion is used up. This is therefore the most that goes uncounted if a guest is interrupted, or
 /// traps, in a loop without calls.
 const FUEL_PORTION: u64 = 10_000_000;
-
-const UNFINISHED_WORK: &str = "the handler has returned, but work that it had started was still running at the time \
-                               limit, and was stopped; await whatever the job needs";
 
 const WARM_HINT: &str = "\nhint: the instance was reused, so it also held, and had to collect, what earlier jobs had left; \
                          a retry gets a fresh one";
@@ -75,17 +74,23 @@ impl Sandbox {
             return AttemptReport::not_started(GuestOutcome::Stopped);
         };
         let key = Key::of(plugin, &call, limits, grants);
-        let wanted = if call.may_start_warm() { key.as_ref() } else { None };
-        let (slot, idle) = self.instances.occupy(wanted);
+        let is_reusable = key.as_ref().is_some_and(|key| self.instances.allows(key));
+        let wanted = key.as_ref().filter(|_| is_reusable && call.may_start_warm());
+        let (slot, idle) = tokio::select! {
+            biased;
+            occupied = self.instances.occupy(wanted) => occupied,
+            () = handle.wait_for_stop() => return AttemptReport::not_started(GuestOutcome::Stopped),
+        };
         let _ticking = self.ticker.wake();
 
         let start = Instant::now();
         let mut attempt = self.new_attempt(plugin, &call, limits, grants, handle, services, start);
-        attempt.is_reusable = key.is_some();
+        attempt.is_reusable = is_reusable;
         let Prepared { mut store, stdout, usage } = match self.prepare(plugin, &mut call, grants, attempt, idle).await {
             Ok(prepared) => prepared,
             Err(outcome) => return AttemptReport::not_started(outcome),
         };
+        let id = key.as_ref().map(|_| call.id.clone());
         let mut report = self.call(plugin, &mut store, call, grants, stdout, start).await;
         report.warm = usage.is_some();
         if report.warm
@@ -94,7 +99,13 @@ impl Sandbox {
             error.push_str(WARM_HINT);
         }
 
-        let Some(key) = key else {
+        if let (Some(key), Some(id)) = (&key, &id) {
+            let has_failed = report.outcome.is_retried_failure() || store.data().attempt.steps.has_failed_try();
+            let earlier_attempts = usage.as_ref().map_or(0, Usage::attempts);
+            self.instances.observe(key, Observed { id, earlier_attempts, has_failed }, &store.data().attempt.output);
+        }
+
+        let Some(key) = key.filter(|_| is_reusable) else {
             discard(store).await;
             return report;
         };
@@ -108,6 +119,9 @@ impl Sandbox {
             Ok(()) => slot.keep(instance),
             Err(reason) => {
                 self.instances.count(reason);
+                if report.outcome.is_completed() {
+                    Box::pin(instance.run_exit_hooks()).await;
+                }
                 discard(instance.store).await;
             }
         }
@@ -127,7 +141,7 @@ impl Sandbox {
         let output = Arc::clone(&store.data().attempt.output);
         let deadline = store.data().attempt.deadline;
         let command = Arc::clone(&call.command);
-        start_metering(plugin, store);
+        start_metering(plugin.metering(), store);
 
         let mut computed = Duration::ZERO;
         let ended = {
@@ -144,20 +158,21 @@ impl Sandbox {
             None => result.or_else(GuestReturn::from_import),
         };
 
-        if result.is_ok()
+        if let Ok(returned) = &result
             && let Some(uploads) = attempt.http.finish_uploads()
             && let Err(interrupt) = until(deadline, output.handle(), Box::pin(uploads)).await
         {
+            attempt.returned = Some(returned.ending());
             result = Err(interrupt.into());
         }
 
-        if result.as_ref().is_err_and(|error| matches!(error.downcast_ref(), Some(Interrupt::Deadline)))
-            && let Some(returned) = attempt.returned.take()
-        {
-            output.log("warn", UNFINISHED_WORK.to_owned());
-            result = Ok(GuestReturn::Handler(returned));
-            // The job may complete, but an instance that was interrupted can't be called again.
-            attempt.retirement = Some(Discard::NotCompleted);
+        // The handler's own error says more than a timeout of the work that it has left behind.
+        let is_late = result.as_ref().is_err_and(|error| matches!(error.downcast_ref(), Some(Interrupt::Deadline)));
+        let mut is_overdue = false;
+        match attempt.returned.take().filter(|_| is_late) {
+            Some(Ok(()) | Err(JobError::Snooze(_))) => is_overdue = true,
+            Some(Err(error)) => result = Ok(GuestReturn::Handler(Err(error))),
+            None => {}
         }
 
         let duration = start.elapsed();
@@ -170,7 +185,13 @@ impl Sandbox {
         let mut report = report(plugin, &command, duration, store, handles, result, &frames);
         report.computed = Some(computed);
 
-        if matches!(report.outcome, GuestOutcome::Completed(_))
+        if is_overdue {
+            report.outcome = unfinished::overdue(store.data());
+        } else if let Err(outcome) = unfinished::finish(store.data_mut(), &report.outcome).await {
+            report.outcome = outcome;
+        }
+
+        if report.outcome.is_completed()
             && let Err(outcome) = Box::pin(check_replay(&mut store.data_mut().attempt.steps, output.handle())).await
         {
             report.outcome = outcome;
@@ -186,10 +207,11 @@ impl Sandbox {
             report.duration = start.elapsed();
         }
 
-        if let GuestOutcome::Completed(result) = &report.outcome
-            && let Some(name) = store.data().attempt.secret_in_bytes.as_deref().or(output.secrets().whole_in(result))
-        {
-            report.outcome = GuestOutcome::with_secret_in_result(name);
+        if let GuestOutcome::Completed(result) = &report.outcome {
+            let with_secret = || output.secrets().whole_in(result).map(GuestOutcome::with_secret_in_result);
+            if let Some(withheld) = store.data_mut().attempt.withheld.take().or_else(with_secret) {
+                report.outcome = withheld;
+            }
         }
         report
     }
@@ -245,8 +267,8 @@ async fn wait_for_slot<'a>(plugin: &'a Plugin, handle: &AttemptHandle) -> Option
 }
 
 /// Gives the attempt its fuel and its first time slice.
-fn start_metering(plugin: &Plugin, store: &mut Store<Host>) {
-    if plugin.metering() == Metering::Fuel {
+pub(crate) fn start_metering(metering: Metering, store: &mut Store<Host>) {
+    if metering == Metering::Fuel {
         let fuel = store.data().attempt.limits.fuel;
         // Both calls fail only on an engine that doesn't count fuel, which the condition rules out.
         _ = store.fuel_async_yield_interval(Some(FUEL_PORTION));
@@ -295,7 +317,13 @@ fn report(
         host.sockets.log_open_connections();
     }
     denials.log(job_type, error, output);
-    AttemptReport { fuel, peak_memory: host.memory.peak(), ..AttemptReport::unmeasured(outcome, duration) }
+    let may_have_acted = host.attempt.has_called_host;
+    AttemptReport {
+        fuel,
+        peak_memory: host.memory.peak(),
+        may_have_acted,
+        ..AttemptReport::unmeasured(outcome, duration)
+    }
 }
 
 fn fuel_used(store: &Store<Host>, limits: &Limits) -> Option<u64> {
@@ -304,6 +332,6 @@ fn fuel_used(store: &Store<Host>, limits: &Limits) -> Option<u64> {
 
 impl AttemptReport {
     fn not_started(outcome: GuestOutcome) -> Self {
-        Self::unmeasured(outcome, Duration::ZERO)
+        Self { may_have_acted: false, ..Self::unmeasured(outcome, Duration::ZERO) }
     }
 }

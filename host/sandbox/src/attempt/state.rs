@@ -12,9 +12,12 @@ use wasmtime_wasi::sockets::WasiSocketsCtxView;
 use wasmtime_wasi::{WasiCtxBuilder, WasiCtxView, WasiView};
 use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
 
+use super::call::Kind;
 use super::halt::{BlockingCall, Halt, HostCall};
+use super::outcome::GuestOutcome;
 use super::trace::Sample;
 use super::turns::Turns;
+use crate::attempt_handle::AttemptHandle;
 use crate::bindings::exports::jobq::handler::handler;
 use crate::bindings::jobq::handler::types::JobError;
 use crate::engine::ticker::Ticks;
@@ -35,6 +38,7 @@ use crate::output::Output;
 use crate::output::denials::Denials;
 use crate::output::sink::CurrentOutput;
 use crate::reuse::discard::Discard;
+use crate::reuse::exit::ExitHooks;
 use crate::script::source::Source;
 use crate::services::continuation::{Spent, Standing, share};
 use crate::services::follow_ups::FollowUpGate;
@@ -69,6 +73,8 @@ pub(crate) struct Host {
     pub(crate) script_source: Source,
     /// The `handle` function, once a handler has been instantiated.
     pub(crate) handler: Option<handler::Guest>,
+    /// Runs the guest's exit hooks, if it can have any.
+    pub(crate) exit_hooks: Option<ExitHooks>,
     /// The typed export, once its instance has served an attempt.
     pub(crate) function: Option<Func>,
     pub(crate) copy_limit: CopyLimit,
@@ -114,10 +120,15 @@ pub(crate) struct Attempt {
     pub(crate) output: Arc<Output>,
     pub(crate) follow_ups: FollowUpGate,
     pub(crate) steps: StepGate,
-    /// The handler's return value, if the guest reported it before finishing its other work.
-    pub(crate) returned: Option<Result<String, JobError>>,
-    /// A secret in the bytes that a typed export has returned, which Base64 hides in the result.
-    pub(crate) secret_in_bytes: Option<String>,
+    /// How the handler has ended, if the guest reported that before finishing its other work.
+    pub(crate) returned: Option<Result<(), JobError>>,
+    /// Whether a wait has ended the attempt.
+    pub(crate) is_suspended: bool,
+    /// Whether the job is dead if this attempt fails without finishing a step.
+    pub(super) is_last: bool,
+    pub(super) is_script: bool,
+    /// The outcome that replaces a result, if the result is known to be unusable.
+    pub(crate) withheld: Option<GuestOutcome>,
     /// The frames that the engine of a script last reported.
     pub(crate) sample: Option<Sample>,
     pub(crate) times: Times,
@@ -126,6 +137,8 @@ pub(crate) struct Attempt {
     pub(crate) deadline: Instant,
     /// The fuel that was left at the latest host call, if fuel is limited.
     pub(super) fuel_left: Option<u64>,
+    /// Whether the guest has made a host call.
+    pub(super) has_called_host: bool,
     /// Whether an earlier attempt has used the instance.
     pub(super) is_warm: bool,
     /// Whether the instance may serve another attempt.
@@ -176,6 +189,7 @@ impl Host {
             turns: None,
             script_source: Source::default(),
             handler: None,
+            exit_hooks: None,
             function: None,
             copy_limit: CopyLimit::default(),
             unmeasured_calls: 0,
@@ -195,6 +209,21 @@ impl Host {
         self.memory.start_attempt();
         self.attempt = attempt;
         self.attempt.is_warm = true;
+    }
+
+    /// Gives the exit hooks of an idle instance their own log, and the budgets of an attempt that ends at `deadline`.
+    pub(crate) fn start_exit(&mut self, grants: &Grants, handle: Arc<AttemptHandle>, deadline: Instant) {
+        let attempt = &mut *self.attempt;
+        let output = Arc::new(Output::new(Kind::Handler, &attempt.limits, grants.secrets.clone(), handle));
+        let job_type = attempt.follow_ups.job_type();
+        let network = self.sockets.network();
+        attempt.http = HttpGate::new(network, grants, &attempt.limits, deadline, job_type, Arc::clone(&output));
+        attempt.denials = Denials::new(grants, Kind::Handler);
+        attempt.output = Arc::clone(&output);
+        attempt.deadline = deadline;
+        self.stdio.set(Arc::clone(&output));
+        self.sockets.start_attempt(output);
+        self.files.start_attempt();
     }
 
     /// Records that the guest is in a host call that can wait, so that its profile and a timeout's error can name the
@@ -223,7 +252,15 @@ impl Host {
             follow_ups: follow_ups.spent(),
             ..Spent::of_time(limits.timeout.saturating_sub(time_left), limits.timeout)
         };
-        Standing { spent, is_warm: *is_warm }
+        // An interruption would end a job that is in its last attempt, even if its files are only leftovers.
+        let needs_tmp = self.files.step_files.may_be_needed() && !self.attempt.is_last;
+        Standing { spent, is_warm: *is_warm, would_lose_files: needs_tmp || self.buffered_file().is_some() }
+    }
+
+    /// Returns the path of a granted file for which the guest may hold unwritten bytes. The engine of a script writes
+    /// those itself before its attempt ends.
+    pub(super) fn buffered_file(&self) -> Option<&str> {
+        self.files.written_file().filter(|_| !self.attempt.is_script)
     }
 
     /// Drops the caller's services, which an idle instance would otherwise keep alive.

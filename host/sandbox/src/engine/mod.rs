@@ -84,7 +84,7 @@ pub struct Sandbox {
     options: SandboxOptions,
     /// The idle instances of both engines.
     pub(crate) instances: Pool,
-    pub(crate) ticker: Ticker,
+    pub(crate) ticker: Arc<Ticker>,
     /// The most handles (files, streams, timers) that one guest may have open. It is derived from the process's limit
     /// on file descriptors, divided among the slots.
     pub(crate) handles: usize,
@@ -127,10 +127,11 @@ impl Sandbox {
         let sweeping = Arc::clone(&files);
         // If the thread can't start, the stale directories stay until the next sandbox is created.
         _ = std::thread::Builder::new().name("jobq-sweep".into()).spawn(move || sweeping.tmp_dirs.sweep());
+        let ticker = Arc::new(Ticker::start().map_err(EngineError::Ticker)?);
         Ok(Self {
             options: SandboxOptions { slots, max_memory: options.max_memory.min(LARGEST_MEMORY), ..options },
-            instances: Pool::new(slots),
-            ticker: Ticker::start().map_err(EngineError::Ticker)?,
+            instances: Pool::new(slots, Arc::clone(&ticker)),
+            ticker,
             handles: limits::handles_per_guest(slots),
             network: Arc::new(Network::new(NetworkOptions::default())),
             files,
@@ -161,6 +162,11 @@ impl Sandbox {
 
     pub(crate) fn capacity(&self) -> Capacity {
         Capacity { memory: self.options.max_memory as u64, table_elements: self.options.max_table_elements as u64 }
+    }
+
+    /// Discards the instances that are kept for [reuse](crate::Reuse), and returns once their exit hooks have run.
+    pub async fn close_idle_instances(&self) {
+        self.instances.close().await;
     }
 
     /// Returns how many instances that were meant to be [reused](crate::Reuse) have been dropped, by reason.

@@ -138,6 +138,11 @@ impl Plugin {
         if let Entry::Typed(function) = &self.0.entry { Some(function.name()) } else { None }
     }
 
+    /// Returns why a job with this `payload` could never call the plugin's typed export, if that is so.
+    pub fn mismatch(&self, payload: &str) -> Option<String> {
+        if let Entry::Typed(function) = &self.0.entry { function.mismatch(payload) } else { None }
+    }
+
     /// Starts a profile with this `name`. To record an attempt of this plugin, pass it to
     /// [`AttemptHandle::with_profiler`](crate::AttemptHandle::with_profiler).
     ///
@@ -266,7 +271,7 @@ impl Plugin {
                 handle(instance.jobq_handler_handler().clone(), store, call).await
             }
             Entry::Script(script) => {
-                let instance = script.instantiate(store, grants).await?;
+                let instance = script.instantiate(store, grants, self.metering()).await?;
                 handle(instance.jobq_handler_handler().clone(), store, call).await
             }
             Entry::Http(handler) => Box::pin(request::send(handler, store, call)).await.map(GuestReturn::Http),
@@ -302,7 +307,8 @@ async fn handle_async(handler: &AsyncHandler, store: &mut Store<Host>, call: Cal
     tasks::run(store, move |accessor| {
         Box::pin(async move {
             let returned = handle.call_concurrent(accessor, (Job::from(call),)).await?.0;
-            accessor.with(|mut store| store.get().attempt.returned = Some(returned.clone()));
+            let ending = returned.as_ref().map(drop).map_err(JobError::clone);
+            accessor.with(|mut store| store.get().attempt.returned = Some(ending));
             Ok(GuestReturn::Handler(returned))
         })
     })

@@ -3,8 +3,7 @@
 /// Why an instance that could have been reused was dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Discard {
-    /// Its attempt failed, was stopped, snoozed, suspended its job, or reached its time limit, even after the handler
-    /// had returned.
+    /// Its attempt failed, was stopped, snoozed or suspended its job.
     NotCompleted,
     /// Its attempt left an HTTP request open, or its response unread.
     OpenRequest,

@@ -26,11 +26,11 @@ const TMP_LISTING: Duration = Duration::from_millis(500);
 
 /// Everything that two attempts must have in common to share an instance.
 pub(crate) struct Key {
-    plugin: Weak<Linked>,
-    job_type: String,
-    reuse: Reuse,
-    limits: Limits,
-    grants: Grants,
+    pub(super) plugin: Weak<Linked>,
+    pub(super) job_type: String,
+    pub(super) reuse: Reuse,
+    pub(super) limits: Limits,
+    pub(super) grants: Grants,
 }
 
 impl Key {
@@ -116,6 +116,11 @@ impl Usage {
     /// Returns the usage of an instance that is created at `now`, with `memory` bytes.
     pub(crate) fn new(memory: usize, now: Instant) -> Self {
         Self { created: now, idle_since: now, attempts: 0, initial_memory: memory }
+    }
+
+    /// Returns how many attempts the instance has completed.
+    pub(crate) const fn attempts(&self) -> u32 {
+        self.attempts
     }
 
     /// Counts an attempt that has ended with `memory` bytes. Fails if it has to be the last.

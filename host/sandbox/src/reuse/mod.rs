@@ -4,5 +4,7 @@
 //! lists the reasons to drop one. No guest code runs between attempts, not even when an instance is dropped.
 
 pub(crate) mod discard;
+pub(crate) mod exit;
 pub(crate) mod instance;
 pub(crate) mod pool;
+pub(crate) mod warm_failures;

@@ -12,6 +12,8 @@ pub(super) struct Exports {
     pub(super) script: script::GuestIndices,
     read: ComponentExportIndex,
     write: ComponentExportIndex,
+    /// `exit-hooks.run`, if the engine exports it.
+    pub(super) exit_hooks: Option<ComponentExportIndex>,
 }
 
 impl Exports {
@@ -22,7 +24,13 @@ impl Exports {
             let index = component.get_export_index(memory.as_ref(), name);
             index.ok_or_else(|| wasmtime::format_err!("it does not export `memory.{name}`"))
         };
-        Ok(Self { script: script::GuestIndices::new(engine)?, read: function("read")?, write: function("write")? })
+        let hooks = component.get_export_index(None, "jobq:engine/exit-hooks");
+        Ok(Self {
+            script: script::GuestIndices::new(engine)?,
+            read: function("read")?,
+            write: function("write")?,
+            exit_hooks: hooks.and_then(|hooks| component.get_export_index(Some(&hooks), "run")),
+        })
     }
 
     /// Returns the state of `instance`. The generated bindings aren't used, because they would copy it byte by byte.

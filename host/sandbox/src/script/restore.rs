@@ -15,6 +15,8 @@ use super::variables::Variables;
 use crate::attempt::state::Host;
 use crate::bindings::{ReusableJobHandler, ReusableJobHandlerIndices};
 use crate::grants::Grants;
+use crate::limits::Metering;
+use crate::reuse::exit::ExitHooks;
 
 /// An engine that is linked for attempts. Cheap to clone.
 #[derive(Clone)]
@@ -89,6 +91,7 @@ impl Script {
         &self,
         store: &mut Store<Host>,
         grants: &Grants,
+        metering: Metering,
     ) -> wasmtime::Result<ReusableJobHandler> {
         let Runtime { language, linked, handler, exports } = &self.runtime;
         store.data_mut().script_source = self.source.clone();
@@ -100,6 +103,12 @@ impl Script {
                 exports.script.load(&mut *store, &instance)?.call_install(&mut *store, code).await?;
             }
             _ => exports.write(store, instance, &self.image.snapshot).await?,
+        }
+        if let Some(index) = exports.exit_hooks
+            && store.data().attempt.is_reusable
+        {
+            let run = instance.get_typed_func(&mut *store, index)?;
+            store.data_mut().exit_hooks = Some(ExitHooks { run, metering });
         }
         handler.load(store, &instance)
     }

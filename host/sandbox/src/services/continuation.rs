@@ -79,6 +79,8 @@ pub struct Standing {
     pub spent: Spent,
     /// Whether other jobs have used its instance.
     pub is_warm: bool,
+    /// Whether a new attempt would lose something that this one has written to a file.
+    pub would_lose_files: bool,
 }
 
 /// Decides whether one attempt may begin another step.
@@ -101,12 +103,15 @@ impl Pace {
     /// Returns why a step must be left to the next attempt. Once there is a reason, it applies to every later step.
     pub(super) fn check(&mut self, standing: Standing, is_once: bool, is_stopping: bool) -> Option<Continuation> {
         let replayed = *self.replayed.get_or_insert(standing.spent);
-        if self.continuation.is_none() && !self.is_checked {
+        // A limit may still be far enough away for the job to complete, whereas the loss would be certain. But a step that
+        // runs only once must not be interrupted.
+        let goes_on = standing.would_lose_files && !is_once;
+        if self.continuation.is_none() && !self.is_checked && !goes_on {
             self.is_checked = true;
             self.continuation =
                 if is_stopping { Some(Continuation::Shutdown) } else { standing.spent.half_used(replayed) };
         }
-        if is_once && standing.is_warm {
+        if is_once && standing.is_warm && !standing.would_lose_files {
             self.continuation.get_or_insert(Continuation::WarmInstance);
         }
         self.continuation
@@ -118,7 +123,8 @@ mod tests {
     use super::*;
 
     fn at(second: u64) -> Standing {
-        Standing { spent: Spent::of_time(Duration::from_secs(second), Duration::from_secs(30)), is_warm: false }
+        let spent = Spent::of_time(Duration::from_secs(second), Duration::from_secs(30));
+        Standing { spent, is_warm: false, would_lose_files: false }
     }
 
     #[test]

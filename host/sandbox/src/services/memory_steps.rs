@@ -39,6 +39,8 @@ pub struct MemoryStep {
     pub turn: Option<u32>,
     /// When a sleep ends, in milliseconds since the Unix epoch.
     pub wake_up_ms: Option<u64>,
+    /// What the step has changed in `/tmp`.
+    pub tmp_files: Option<String>,
 }
 
 impl MemoryStep {
@@ -59,6 +61,8 @@ impl MemoryStep {
             is_settled: self.value.is_some() || self.failure.is_some(),
             turn: self.turn,
             was_interrupted: self.begun > self.failures,
+            is_left_behind: false,
+            tmp_files: self.tmp_files.clone(),
         }
     }
 }
@@ -163,8 +167,11 @@ impl Steps for MemorySteps {
         Ok(StepState::Open { earlier_tries })
     }
 
-    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
-        self.0.lock().finish(name, value)
+    async fn finish(&self, name: &str, value: Vec<u8>, tmp_files: Option<String>) -> Result<(), StepError> {
+        let mut state = self.0.lock();
+        state.finish(name, value)?;
+        state.find_or_add(name)?.tmp_files = tmp_files;
+        Ok(())
     }
 
     async fn fail(
@@ -220,11 +227,6 @@ impl Steps for MemorySteps {
         let mut state = self.0.lock();
         state.find_or_add(marker)?.parent = parent.map(str::to_owned);
         state.finish(marker, b"true".to_vec())
-    }
-
-    async fn drop_patches(&self, markers: Vec<String>) -> Result<(), StepError> {
-        self.0.lock().steps.retain(|step| !markers.contains(&step.name));
-        Ok(())
     }
 }
 

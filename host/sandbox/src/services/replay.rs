@@ -4,21 +4,53 @@
 
 use std::collections::BTreeMap;
 
-use super::steps::{Begin, RecordedStep, StepError, Wait, WaitFor};
+use super::steps::{Begin, RecordedStep, StepError, StepFailure, Wait, WaitFor};
 
 /// The maximum number of missed steps that an error names.
 const NAMED: usize = 3;
 
+/// The prefix of a patch's marker, which every replay must reach.
+const PATCH: &str = "patch:";
+
+/// The prefix of the marker of a patch that was already retired. It only keeps older code from taking the old branch.
+const RETIRED: &str = "retired:";
+
 /// Whether a job takes the new branch of a change to its workflow.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Patch {
-    /// The job takes the new branch, because an earlier attempt did.
-    Recorded,
-    /// The job takes the new branch, because no attempt has passed this point. The caller must record the
-    /// [marker](Replay::marker).
-    New,
+    /// The job takes the new branch, because an earlier attempt has recorded this marker.
+    Recorded(String),
+    /// The job takes the new branch, because no attempt has passed this point. The caller must record this marker.
+    New(String),
     /// The job takes the old branch, because an earlier attempt passed this point.
     Missed,
+}
+
+/// A handler's question about a change to its workflow.
+#[derive(Clone, Copy, Debug)]
+pub struct Change<'a> {
+    /// Identifies the change.
+    pub id: &'a str,
+    /// The running step that asks.
+    pub parent: Option<&'a str>,
+    /// Whether the handler no longer has the old branch. Later attempts then needn't ask.
+    pub is_retired: bool,
+}
+
+impl Change<'_> {
+    /// Returns the name of the step that records that a job has taken the new branch while both existed.
+    pub fn marker(&self) -> String {
+        format!("{PATCH}{}", self.id)
+    }
+}
+
+/// What happens to a step that the handler has reached.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// The step is replayed or run.
+    Proceed,
+    /// The step must not run again, and may have lost a race. It gets this final failure.
+    GiveUp(StepFailure),
 }
 
 /// The recorded steps of a job, and which of them an attempt has reached.
@@ -29,8 +61,6 @@ pub struct Replay {
     indexes: BTreeMap<String, usize>,
     /// The indexes of the steps that haven't been reached, grouped by the step that contains them.
     unreached: BTreeMap<Option<String>, Vec<usize>>,
-    /// The indexes of the markers whose patches the handler hasn't asked about.
-    unasked: Vec<usize>,
 }
 
 impl Replay {
@@ -39,19 +69,12 @@ impl Replay {
         let mut replay = Self::default();
         for (index, step) in recorded.iter().enumerate() {
             replay.indexes.insert(step.name.clone(), index);
-            if step.is_patch {
-                replay.unasked.push(index);
-            } else {
+            if !(step.is_patch && step.name.starts_with(RETIRED)) {
                 replay.unreached.entry(step.parent.clone()).or_default().push(index);
             }
         }
         replay.recorded = recorded;
         replay
-    }
-
-    /// Returns the name of the step that records that a job has taken the new branch of the change `id`.
-    pub fn marker(id: &str) -> String {
-        format!("patch:{id}")
     }
 
     /// Returns the names of the settled steps and waits, in the order in which they ended.
@@ -66,17 +89,9 @@ impl Replay {
         self.find(name).is_some_and(|step| step.is_settled)
     }
 
-    /// Returns whether asking for the first of `waits` can add to the history. It can't if one of them has an outcome to
-    /// replay, or if all are backoffs.
-    pub fn is_new_wait(&self, waits: &[Wait]) -> bool {
-        let is_replayed = waits.iter().any(|wait| self.is_settled(&wait.name));
-        !is_replayed && waits.iter().any(|wait| wait.condition != WaitFor::Backoff)
-    }
-
     /// Notes that the handler has reached a step, a wait or a marker. Ignores a name that hasn't been recorded.
     pub fn reach(&mut self, name: &str) {
         let Some(&index) = self.indexes.get(name) else { return };
-        self.unasked.retain(|marker| *marker != index);
         let Some(siblings) = self.unreached.get_mut(&self.recorded[index].parent) else { return };
         if let Ok(place) = siblings.binary_search(&index) {
             siblings.remove(place);
@@ -89,7 +104,7 @@ impl Replay {
     ///
     /// Fails if the step would run although the handler has missed a recorded one, or although it was interrupted and
     /// must run only once.
-    pub fn begin(&mut self, step: Begin<'_>) -> Result<(), StepError> {
+    pub fn begin(&mut self, step: Begin<'_>) -> Result<Verdict, StepError> {
         let name = step.name;
         let recorded = self.find(name).cloned().unwrap_or_default();
         if recorded.is_wait {
@@ -97,13 +112,16 @@ impl Replay {
         }
         self.reach(name);
         if recorded.is_settled {
-            return Ok(());
+            return Ok(Verdict::Proceed);
         }
         self.check_caught_up(step.parent, &format!("came to step `{name}`"))?;
-        if step.is_once && recorded.was_interrupted {
-            return Err(StepError::Interrupted);
+        if !(step.is_once && recorded.was_interrupted) {
+            Ok(Verdict::Proceed)
+        } else if recorded.is_left_behind {
+            Ok(Verdict::GiveUp(StepFailure::interrupted("it was interrupted, and must not be repeated")))
+        } else {
+            Err(StepError::Interrupted)
         }
-        Ok(())
     }
 
     /// Marks `waits` as reached, and checks that the handler may wait for the first of them.
@@ -145,38 +163,23 @@ impl Replay {
         self.check_caught_up(None, "returned")
     }
 
-    /// Decides whether the job takes the new branch of the change `id`, inside the step `parent`.
-    pub fn patch(&mut self, id: &str, parent: Option<&str>) -> Patch {
-        let marker = Self::marker(id);
+    /// Decides whether the job takes the new branch of a change.
+    pub fn patch(&mut self, change: Change<'_>) -> Patch {
+        let marker = change.marker();
+        let retired = format!("{RETIRED}{}", change.id);
         if self.find(&marker).is_some() {
             self.reach(&marker);
-            Patch::Recorded
-        } else if self.missed(parent).is_empty() {
-            Patch::New
+            Patch::Recorded(marker)
+        } else if self.find(&retired).is_some_and(|step| step.is_patch) {
+            Patch::Recorded(retired)
+        } else if self.missed(change.parent).is_empty() {
+            Patch::New(if change.is_retired { retired } else { marker })
         } else {
             Patch::Missed
         }
     }
 
-    /// Forgets and returns the markers inside the step `parent` that the handler has passed without asking. The caller
-    /// must delete them before the handler adds to its history there.
-    ///
-    /// Such code may be older than the patch, and take the old branch. If the marker stayed, newer code would take the
-    /// other branch, and could never finish the job. A marker stays if a step or a wait began after it, because that may
-    /// have relied on the answer.
-    pub fn take_passed_patches(&mut self, parent: Option<&str>) -> Vec<String> {
-        let recorded = &self.recorded;
-        let last_step = recorded.iter().rposition(|step| !step.is_patch);
-        let is_unused = |index: &mut usize| Some(*index) > last_step && recorded[*index].parent.as_deref() == parent;
-        let passed = self.unasked.extract_if(.., is_unused);
-        let markers: Vec<String> = passed.map(|index| recorded[index].name.clone()).collect();
-        for marker in &markers {
-            self.indexes.remove(marker);
-        }
-        markers
-    }
-
-    fn find(&self, name: &str) -> Option<&RecordedStep> {
+    pub(super) fn find(&self, name: &str) -> Option<&RecordedStep> {
         self.indexes.get(name).map(|&index| &self.recorded[index])
     }
 
@@ -188,6 +191,11 @@ impl Replay {
     fn check_caught_up(&self, parent: Option<&str>, action: &str) -> Result<(), StepError> {
         let missed = self.missed(parent);
         let Some(&first) = missed.first() else { return Ok(()) };
+        let marker = &self.recorded[first];
+        if marker.is_patch {
+            let id = marker.name.strip_prefix(PATCH).unwrap_or(&marker.name).to_owned();
+            return Err(StepError::MissedPatch { action: action.to_owned(), id });
+        }
         let quoted: Vec<String> =
             missed.iter().take(NAMED).map(|&index| format!("`{}`", self.recorded[index].name)).collect();
         let mut names = quoted.join(", ");
@@ -213,7 +221,11 @@ mod tests {
     }
 
     fn marker(id: &str) -> RecordedStep {
-        RecordedStep { is_patch: true, ..settled(&Replay::marker(id)) }
+        RecordedStep { is_patch: true, ..settled(&change(id).marker()) }
+    }
+
+    const fn change(id: &str) -> Change<'_> {
+        Change { id, parent: None, is_retired: false }
     }
 
     fn open(name: &str) -> RecordedStep {
@@ -228,7 +240,7 @@ mod tests {
         Wait { name: name.to_owned(), condition: WaitFor::Signal { timeout: None } }
     }
 
-    fn first_missed(result: Result<(), StepError>) -> String {
+    fn first_missed<T: std::fmt::Debug>(result: Result<T, StepError>) -> String {
         let Err(StepError::Missed { first, .. }) = result else { panic!("{result:?}") };
         first
     }
@@ -276,27 +288,32 @@ mod tests {
     #[test]
     fn a_patch_applies_unless_an_earlier_attempt_went_past_it() {
         let mut replay = Replay::new(vec![marker("old"), settled("a")]);
-        assert_eq!(replay.patch("old", None), Patch::Recorded);
-        assert_eq!(replay.patch("new", None), Patch::Missed);
+        assert_matches!(replay.patch(change("old")), Patch::Recorded(_));
+        assert_eq!(replay.patch(change("new")), Patch::Missed);
         replay.reach("a");
-        assert_eq!(replay.patch("new", None), Patch::New);
+        assert_matches!(replay.patch(change("new")), Patch::New(_));
         replay.complete().unwrap();
     }
 
     #[test]
-    fn a_patch_stays_once_a_step_has_begun_after_it() {
-        let mut replay = Replay::new(vec![marker("late-capture"), settled("charge")]);
-        replay.reach("charge");
-        assert!(replay.take_passed_patches(None).is_empty());
+    fn code_without_a_patch_cannot_continue_a_job_that_took_it() {
+        let mut replay = Replay::new(vec![marker("price"), settled("quote")]);
+        replay.reach("quote");
+        assert_matches!(replay.begin(step("charge")), Err(StepError::MissedPatch { .. }));
+        assert_matches!(replay.complete(), Err(StepError::MissedPatch { .. }));
+        replay.patch(Change { is_retired: true, ..change("price") });
+        replay.complete().unwrap();
     }
 
     #[test]
-    fn only_a_patch_that_was_not_asked_about_in_its_own_step_is_passed() {
-        let mut replay = Replay::new(vec![marker("asked"), marker("passed"), inside("outer", marker("inner"))]);
-        replay.patch("asked", None);
-        replay.complete().unwrap();
-        assert_eq!(replay.take_passed_patches(None), ["patch:passed"]);
-        assert_eq!(replay.patch("passed", None), Patch::New);
-        assert_eq!(replay.patch("inner", Some("outer")), Patch::Recorded);
+    fn a_retired_patch_need_not_be_asked_about_but_still_applies() {
+        let retired = Change { is_retired: true, ..change("price") };
+        let Patch::New(name) = Replay::default().patch(retired) else { panic!() };
+        let recorded = vec![RecordedStep { is_patch: true, ..settled(&name) }, settled("quote")];
+        assert_eq!(Replay::new(recorded.clone()).patch(change("price")), Patch::Recorded(name));
+
+        let mut without_call = Replay::new(recorded);
+        without_call.reach("quote");
+        without_call.complete().unwrap();
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::continuation::{Continuation, Pace, Standing};
-use super::replay::{Patch, Replay};
+use super::replay::{Change, Patch, Replay, Verdict};
 use super::steps::{
     Begin, Refusal, StepError, StepFailure, StepLimits, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited,
 };
@@ -29,6 +29,7 @@ pub struct StepGate {
     /// The names that the handler reached before it enqueued a job outside every step.
     reached_before_follow_ups: BTreeSet<String>,
     pace: Pace,
+    has_failed_try: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -59,6 +60,7 @@ impl StepGate {
             patches: BTreeMap::new(),
             reached_before_follow_ups: BTreeSet::new(),
             pace: Pace::default(),
+            has_failed_try: false,
         }
     }
 
@@ -70,9 +72,9 @@ impl StepGate {
         self.try_begin(step, standing).await.map_err(|error| self.refusal(error, "step", step.name))
     }
 
-    /// Stores `value` as the result of the open step `name`.
-    pub async fn finish(&mut self, name: &str, value: Vec<u8>) -> Result<(), Refusal> {
-        self.try_finish(name, value).await.map_err(|error| self.refusal(error, "step", name))
+    /// Stores `value` as the result of the open step `name`, with what it has changed in `/tmp`.
+    pub async fn finish(&mut self, name: &str, value: Vec<u8>, tmp_files: Option<String>) -> Result<(), Refusal> {
+        self.try_finish(name, value, tmp_files).await.map_err(|error| self.refusal(error, "step", name))
     }
 
     /// Stores that a try of the open step `name` has failed. If the failure is final, returns it as it was stored.
@@ -91,14 +93,29 @@ impl StepGate {
         self.try_wait(waits, mode).await.map_err(|error| self.refusal(error, "wait", &Wait::names(waits)))
     }
 
-    /// Returns whether the job takes the new branch of the change `id`. `parent` is the enclosing open step, if any.
-    pub async fn patched(&mut self, id: &str, parent: Option<&str>) -> Result<bool, Refusal> {
-        self.try_patched(id, parent).await.map_err(|error| self.refusal(error, "patch", id))
+    /// Returns whether the job takes the new branch of a change.
+    pub async fn patched(&mut self, change: Change<'_>) -> Result<bool, Refusal> {
+        self.try_patched(change).await.map_err(|error| self.refusal(error, "patch", change.id))
     }
 
     /// Checks that the handler, which has returned a result, has reached every recorded step.
     pub async fn complete(&mut self) -> Result<(), Refusal> {
         self.replay().await.and_then(|replay| replay.complete()).map_err(StepError::of_job)
+    }
+
+    /// Returns what the step `name` changed in `/tmp` in an earlier attempt.
+    pub(crate) fn tmp_files(&self, name: &str) -> Option<String> {
+        self.replay.as_ref()?.find(name)?.tmp_files.clone()
+    }
+
+    /// Returns whether the attempt has reached any step or wait.
+    pub(crate) fn has_any(&self) -> bool {
+        !self.names.is_empty()
+    }
+
+    /// Returns whether a try has failed in this attempt.
+    pub(crate) const fn has_failed_try(&self) -> bool {
+        self.has_failed_try
     }
 
     pub(crate) async fn history(&mut self) -> Result<Vec<String>, Refusal> {
@@ -119,7 +136,7 @@ impl StepGate {
         if !self.steps.skips_sleeps() {
             return Ok(false);
         }
-        self.steps.finish(name, b"0".to_vec()).await.map_err(|error| self.refusal(error, "wait", name))?;
+        self.steps.finish(name, b"0".to_vec(), None).await.map_err(|error| self.refusal(error, "wait", name))?;
         self.names.insert(name.to_owned(), Usage::Settled);
         Ok(true)
     }
@@ -135,16 +152,19 @@ impl StepGate {
             Some(_) => return Err(StepError::Duplicate),
         }
         let replay = self.replay().await?;
-        replay.begin(step)?;
-        if !replay.is_settled(step.name) {
-            if let Some(reason) = self.pace.check(standing, step.is_once, self.steps.is_stopping()) {
-                self.names.insert(step.name.to_owned(), Usage::HeldBack(reason));
-                return Ok(StepState::Backoff);
-            }
-            self.drop_passed_patches(step.parent).await?;
+        let verdict = replay.begin(step)?;
+        if !replay.is_settled(step.name)
+            && let Some(reason) = self.pace.check(standing, step.is_once, self.steps.is_stopping())
+        {
+            self.names.insert(step.name.to_owned(), Usage::HeldBack(reason));
+            return Ok(StepState::Backoff);
         }
 
-        let state = self.steps.begin(step.name, step.parent).await?;
+        let mut state = self.steps.begin(step.name, step.parent).await?;
+        if let (StepState::Open { .. }, Verdict::GiveUp(failure)) = (&state, verdict) {
+            self.steps.fail(step.name, failure.clone(), StepRetry::Never, None).await?;
+            state = StepState::Failed(failure);
+        }
         let usage = match state {
             StepState::Open { .. } => {
                 Usage::Open { is_once: step.is_once, waits_for_room: self.steps.waits_for_room() }
@@ -156,12 +176,12 @@ impl StepGate {
         Ok(state)
     }
 
-    async fn try_finish(&mut self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
+    async fn try_finish(&mut self, name: &str, value: Vec<u8>, tmp_files: Option<String>) -> Result<(), StepError> {
         self.check_open(name)?;
         StepLimits::check_value(&value)?;
         self.check_text("value", &value)?;
         self.replay().await?.finish(name)?;
-        self.steps.finish(name, value).await?;
+        self.steps.finish(name, value, tmp_files).await?;
         self.pace.note_end();
         self.names.insert(name.to_owned(), Usage::Settled);
         Ok(())
@@ -177,6 +197,7 @@ impl StepGate {
         self.check_open(name)?;
         let failure = failure.redacted(&self.secrets).within_limits();
         let retry = self.unless_held_up(name, retry);
+        self.has_failed_try |= !matches!(retry, StepRetry::Snooze(_));
         let is_final = self.steps.fail(name, failure.clone(), retry, tries).await?;
         self.pace.note_end();
         if is_final {
@@ -207,11 +228,7 @@ impl StepGate {
                 (Some(_), _) => return Err(StepError::Duplicate),
             }
         }
-        let replay = self.replay().await?;
-        replay.wait(waits)?;
-        if replay.is_new_wait(waits) {
-            self.drop_passed_patches(None).await?;
-        }
+        self.replay().await?.wait(waits)?;
         self.note_reached(waits.iter().map(|wait| &wait.name));
 
         let waited = self.ask_store(waits, mode).await?;
@@ -270,28 +287,22 @@ impl StepGate {
         Ok(others.reply(self.steps.wait(&others.waits, mode).await?))
     }
 
-    async fn drop_passed_patches(&mut self, parent: Option<&str>) -> Result<(), StepError> {
-        let markers = self.replay().await?.take_passed_patches(parent);
-        if markers.is_empty() { Ok(()) } else { self.steps.drop_patches(markers).await }
-    }
-
-    async fn try_patched(&mut self, id: &str, parent: Option<&str>) -> Result<bool, StepError> {
-        if let Some(&answer) = self.patches.get(id) {
+    async fn try_patched(&mut self, change: Change<'_>) -> Result<bool, StepError> {
+        if let Some(&answer) = self.patches.get(change.id) {
             return Ok(answer);
         }
-        let marker = Replay::marker(id);
-        self.check_name(&marker)?;
-        self.check_parent(parent)?;
+        self.check_name(&change.marker())?;
+        self.check_parent(change.parent)?;
         if self.patches.len() >= StepLimits::STEPS {
             return Err(StepError::TooMany);
         }
 
-        let patch = self.replay().await?.patch(id, parent);
-        if patch == Patch::New {
-            self.steps.store_patch(&marker, parent).await?;
+        let patch = self.replay().await?.patch(change);
+        if let Patch::New(marker) = &patch {
+            self.steps.store_patch(marker, change.parent).await?;
         }
         let answer = patch != Patch::Missed;
-        self.patches.insert(id.to_owned(), answer);
+        self.patches.insert(change.id.to_owned(), answer);
         Ok(answer)
     }
 

@@ -121,6 +121,15 @@ pub struct StepFailure {
 }
 
 impl StepFailure {
+    /// The name of an [`interrupted`](Self::interrupted) failure.
+    pub const INTERRUPTED: &str = "StepInterrupted";
+
+    /// Returns the failure of a step that jobq has given up on, for this reason.
+    pub fn interrupted(reason: &str) -> Self {
+        let message = format!("{reason}; it may have had its effects");
+        Self { name: Self::INTERRUPTED.to_owned(), message, code: None, status: None }
+    }
+
     /// Replaces the `secrets` in the name and the message, and drops a code that has one.
     #[must_use]
     pub fn redacted(self, secrets: &Secrets) -> Self {
@@ -182,6 +191,18 @@ pub enum StepError {
         /// The name of the first missed step.
         first: String,
     },
+    /// The handler has continued without asking about a patch whose new branch the job has taken.
+    #[error(
+        "the replay has left its history: the job has taken the new branch of the patch `{id}`, but the handler \
+         {action} without asking about it. If this code is older than the patch, deploy the newer code again. If you \
+         have removed the guard, call `retirePatch` (or `retire_patch`) with that id in its place"
+    )]
+    MissedPatch {
+        /// What the handler did instead, such as `returned`.
+        action: String,
+        /// The id of the patch.
+        id: String,
+    },
     /// The handler has used a recorded name for something else, which is described here.
     #[error(
         "the replay has left its history: {0} in an earlier attempt. Restore the handler's code, and guard the change \
@@ -233,7 +254,9 @@ impl StepError {
     /// Returns how the attempt ends after this error about the step, wait or patch `name`. `kind` says which it is.
     pub fn of(self, kind: &str, name: &str) -> Refusal {
         match self {
-            Self::Missed { .. } | Self::Diverged(_) | Self::LeaseLost | Self::Store(_) => self.of_job(),
+            Self::Missed { .. } | Self::MissedPatch { .. } | Self::Diverged(_) | Self::LeaseLost | Self::Store(_) => {
+                self.of_job()
+            }
             Self::Continue(reason) => Refusal::Continue(reason),
             Self::Interrupted => Refusal::Fatal(format!(
                 "step `{name}` was interrupted in an earlier attempt, may have had its effects, and must not be \
@@ -246,7 +269,7 @@ impl StepError {
     /// Returns how the attempt ends after this error about the job's history as a whole.
     pub fn of_job(self) -> Refusal {
         match self {
-            Self::Missed { .. } | Self::Diverged(_) => Refusal::Diverged(self.to_string()),
+            Self::Missed { .. } | Self::MissedPatch { .. } | Self::Diverged(_) => Refusal::Diverged(self.to_string()),
             _ => Refusal::Failed(self.to_string()),
         }
     }
@@ -332,7 +355,7 @@ pub struct RecordedStep {
     pub name: String,
     /// The step that contains this one.
     pub parent: Option<String>,
-    /// Whether this is the [marker](crate::Replay::marker) of a patch.
+    /// Whether this is the [marker](crate::Change::marker) of a patch.
     pub is_patch: bool,
     /// Whether this is a sleep, or a wait for a signal or for jobs.
     pub is_wait: bool,
@@ -342,6 +365,10 @@ pub struct RecordedStep {
     pub turn: Option<u32>,
     /// Whether a try of the step neither finished nor failed.
     pub was_interrupted: bool,
+    /// Whether the step was interrupted after the handler had gone on to other steps or waits, as it does after a race.
+    pub is_left_behind: bool,
+    /// What the step has changed in `/tmp`, in the sandbox's own format.
+    pub tmp_files: Option<String>,
 }
 
 /// Stores the steps of one job. The caller has already validated the names, and checked the [replay](crate::Replay).
@@ -362,12 +389,12 @@ pub trait Steps: Send + Sync {
     /// Fails if the job has too many steps, or the lease is lost.
     async fn begin(&self, name: &str, parent: Option<&str>) -> Result<StepState, StepError>;
 
-    /// Durably stores the value of an open step.
+    /// Durably stores the value of an open step, and what it has changed in `/tmp`.
     ///
     /// # Errors
     ///
     /// Fails if all values together are too large, or the lease is lost.
-    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError>;
+    async fn finish(&self, name: &str, value: Vec<u8>, tmp_files: Option<String>) -> Result<(), StepError>;
 
     /// Durably stores that a try of an open step has failed, and returns whether the failure is final. `tries` is how
     /// many tries may fail, and defaults to the job's maximum number of attempts.
@@ -393,19 +420,12 @@ pub trait Steps: Send + Sync {
     /// Fails if a job can't be awaited, a limit is exceeded, or the lease is lost. No wait is begun in that case.
     async fn wait(&self, waits: &[Wait], mode: WaitMode) -> Result<Waited, StepError>;
 
-    /// Stores the [marker](crate::Replay::marker) of a patch inside the step `parent`, as a step with the value `true`.
+    /// Stores the [marker](crate::Change::marker) of a patch inside the step `parent`, as a step with the value `true`.
     ///
     /// # Errors
     ///
     /// Fails if the job has too many steps, or the lease is lost.
     async fn store_patch(&self, marker: &str, parent: Option<&str>) -> Result<(), StepError>;
-
-    /// Deletes the markers of patches.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the lease is lost.
-    async fn drop_patches(&self, markers: Vec<String>) -> Result<(), StepError>;
 
     /// Whether the handler has enqueued a job outside every step. The default is `false`.
     fn has_follow_ups_outside_steps(&self) -> bool {

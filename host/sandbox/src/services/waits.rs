@@ -45,6 +45,20 @@ pub enum WaitOutcome {
     Jobs(Vec<AwaitedJob>),
 }
 
+impl WaitOutcome {
+    /// Reads the value that a wait has stored. Returns `None` for any other value.
+    pub fn parse(value: &[u8]) -> Option<Self> {
+        if serde_json::from_slice::<u64>(value).is_ok() {
+            return Some(Self::Elapsed);
+        }
+        Some(match serde_json::from_slice(value).ok()? {
+            Stored::Signal(value) => Self::Signal(value.get().to_owned()),
+            Stored::TimedOut => Self::TimedOut,
+            Stored::Jobs(jobs) => Self::Jobs(jobs),
+        })
+    }
+}
+
 /// The wait that was over first.
 #[derive(Clone, Debug)]
 pub struct FirstWait {
@@ -124,13 +138,12 @@ impl OtherWaits {
 }
 
 fn decode(Wait { name, condition }: &Wait, value: &[u8]) -> Result<WaitOutcome, StepError> {
-    let expected = match (condition, serde_json::from_slice(value)) {
-        (WaitFor::Sleep(_) | WaitFor::Backoff, _) if serde_json::from_slice::<u64>(value).is_ok() => {
-            return Ok(WaitOutcome::Elapsed);
+    let expected = match (condition, WaitOutcome::parse(value)) {
+        (WaitFor::Sleep(_) | WaitFor::Backoff, Some(outcome @ WaitOutcome::Elapsed))
+        | (WaitFor::Signal { .. }, Some(outcome @ (WaitOutcome::Signal(_) | WaitOutcome::TimedOut))) => {
+            return Ok(outcome);
         }
-        (WaitFor::Signal { .. }, Ok(Stored::Signal(value))) => return Ok(WaitOutcome::Signal(value.get().to_owned())),
-        (WaitFor::Signal { .. }, Ok(Stored::TimedOut)) => return Ok(WaitOutcome::TimedOut),
-        (WaitFor::Jobs(ids), Ok(Stored::Jobs(jobs))) if jobs.iter().map(|job| &job.id).eq(ids) => {
+        (WaitFor::Jobs(ids), Some(WaitOutcome::Jobs(jobs))) if jobs.iter().map(|job| &job.id).eq(ids) => {
             return Ok(WaitOutcome::Jobs(jobs));
         }
         (WaitFor::Sleep(_), _) => "a sleep",

@@ -76,6 +76,9 @@ impl Reader {
             Type::Float64 => float(json, f64::is_finite).map(Val::Float64),
             Type::Char => serde_json::from_str(json).ok().map(Val::Char),
             Type::String => text(json).map(Val::String),
+            // Go encodes an empty slice as `null`, unless it has been allocated.
+            Type::Bytes | Type::List(_) if json == "null" => Some(Val::List(Vec::new())),
+            Type::Flags(_) if json == "null" => Some(Val::Flags(Vec::new())),
             Type::Bytes if is_array => Some(self.list(json, &Type::Integer(Integer::U8))?),
             Type::Bytes => self.base64(json)?,
             Type::List(item) if is_array => Some(self.list(json, item)?),
@@ -186,10 +189,21 @@ fn text(json: &str) -> Option<String> {
 
 fn whole_number(json: &str, integer: Integer) -> Option<Val> {
     let number = match text(json) {
-        Some(digits) if integer.bits == 64 => digits.parse(),
-        _ => json.parse(),
+        Some(digits) if integer.bits == 64 => digits.parse().ok(),
+        _ => json.parse().ok().or_else(|| without_fraction(json)),
     };
-    integer.value(number.ok()?)
+    integer.value(number?)
+}
+
+/// Reads a number that has a fraction or an exponent, such as `2.0` or `1e+16`, if its exact value is whole.
+fn without_fraction(json: &str) -> Option<i128> {
+    let (mantissa, exponent) = json.split_once(['e', 'E']).unwrap_or((json, "0"));
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let fraction = fraction.trim_end_matches('0');
+    let digits: i128 = format!("{whole}{fraction}").parse().ok()?;
+    let exponent = exponent.parse::<i32>().ok()?.checked_sub(fraction.len().try_into().ok()?)?;
+    let scale = 10_i128.checked_pow(exponent.unsigned_abs())?;
+    if exponent >= 0 { digits.checked_mul(scale) } else { (digits % scale == 0).then(|| digits / scale) }
 }
 
 fn float<F: Copy + std::str::FromStr>(json: &str, is_finite: fn(F) -> bool) -> Option<F> {

@@ -13,7 +13,7 @@ use super::exports::{ExportError, select, with_exports};
 use super::footprint::{MAX_OVERHEAD_WITHOUT_FLAGS, counted_size, overhead};
 use super::json::{secret_in_bytes, to_json};
 use super::signature::{Signature, Type};
-use crate::attempt::outcome::GuestReturn;
+use crate::attempt::outcome::{GuestOutcome, GuestReturn};
 use crate::attempt::state::{Attempt, CopyLimit, Host};
 use crate::attempt::tasks;
 use crate::bindings::jobq::handler::types::{DelayedRetry, JobError};
@@ -23,6 +23,9 @@ use crate::services::steps::Refusal;
 
 /// The most bytes of payload that are converted on the attempt's own thread.
 const MAX_INLINE_PAYLOAD: usize = 16 << 10;
+
+/// The most memory that checking a payload outside an attempt may take. The rest of a larger one isn't checked.
+const MAX_CHECKED: usize = 16 << 20;
 
 /// wasmtime copies the arguments of a call, so the host holds them twice.
 const COPIES: usize = 2;
@@ -60,6 +63,14 @@ impl TypedExport {
 
     pub(crate) fn is_async(&self) -> bool {
         self.signature.is_async
+    }
+
+    /// Returns why `payload` doesn't fit the function's parameters, if it doesn't.
+    pub(crate) fn mismatch(&self, payload: &str) -> Option<String> {
+        match arguments(payload, &self.signature.parameters, MAX_CHECKED) {
+            Err(PayloadError::Mismatch { path, problem }) => Some(format!("`payload{path}` {problem}")),
+            Ok(_) | Err(PayloadError::TooLarge) => None,
+        }
     }
 
     /// Converts the payload, and then runs the guest. Leaves the function in the store for a later attempt.
@@ -135,24 +146,19 @@ impl TypedExport {
     ) -> wasmtime::Result<GuestReturn> {
         let signature = Arc::clone(&self.signature);
         let overhead = self.result_overhead;
-        let refused = tasks::run(store, move |accessor| {
+        tasks::run(store, move |accessor| {
             Box::pin(async move {
                 let mut results = empty_results(&signature);
                 function.call_concurrent(accessor, &values, &mut results).await?;
                 accessor.with(|mut store| {
                     let host = store.get();
-                    match finish(host, results, &signature, overhead)? {
-                        // This outcome is used even if other tasks then reach the time limit.
-                        GuestReturn::Handler(returned) => host.attempt.returned = Some(returned),
-                        refused => return Ok(Some(refused)),
-                    }
-                    Ok(None)
+                    let returned = finish(host, results, &signature, overhead)?;
+                    host.attempt.returned = Some(returned.ending());
+                    Ok(returned)
                 })
             })
         })
-        .await?;
-        let returned = store.data_mut().attempt.returned.take().map(GuestReturn::Handler);
-        Ok(refused.or(returned).unwrap_or_else(null))
+        .await
     }
 }
 
@@ -193,17 +199,19 @@ fn retry(message: String) -> GuestReturn {
     GuestReturn::Handler(Err(JobError::Retry(message)))
 }
 
-/// A result that is too large is fatal, because every retry would repeat the job's work and then fail in the same way.
 fn result(value: &Val, ty: &Type, attempt: &mut Attempt) -> GuestReturn {
-    match json(value, ty, &Secrets::default(), attempt, "the result") {
+    match json(value, ty, &Secrets::default(), attempt, "it") {
         Ok(json) => {
             let secrets = attempt.output.secrets();
             if !secrets.is_empty() {
-                attempt.secret_in_bytes = secret_in_bytes(value, secrets).map(str::to_owned);
+                attempt.withheld = secret_in_bytes(value, secrets).map(GuestOutcome::with_secret_in_result);
             }
             GuestReturn::Handler(Ok(json))
         }
-        Err(too_large) => GuestReturn::Refused(Refusal::Fatal(too_large)),
+        Err(too_large) => {
+            attempt.withheld = Some(GuestOutcome::withheld(&format!("{too_large}; raise that, or return less")));
+            null()
+        }
     }
 }
 
@@ -244,5 +252,5 @@ fn take_job_error(error: &mut Val) -> Option<JobError> {
 fn json(value: &Val, ty: &Type, secrets: &Secrets, attempt: &Attempt, what: &str) -> Result<String, String> {
     let max_len = attempt.limits.max_result;
     to_json(value, ty, secrets, max_len)
-        .ok_or_else(|| format!("as JSON, {what} is larger than `max_result` allows ({})", ByteSize::b(max_len as u64)))
+        .ok_or_else(|| format!("{what} is larger as JSON than `max_result` allows ({})", ByteSize::b(max_len as u64)))
 }

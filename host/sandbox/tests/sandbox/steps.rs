@@ -143,7 +143,7 @@ async fn all_values_of_a_job_have_at_most_16_mib() {
     let steps = Arc::new(MemorySteps::default());
     let names: Vec<String> = (0..64).map(|number| format!("large {number}")).collect();
     for name in &names {
-        steps.finish(name, vec![0; 256 << 10]).await.unwrap();
+        steps.finish(name, vec![0; 256 << 10], None).await.unwrap();
     }
     let job = &mut job();
     job.steps = steps;

@@ -41,6 +41,17 @@ impl AttemptEnd {
         }
     }
 
+    /// Returns what to try instead of a completion that the database has refused for `reason`. The cause can be the
+    /// result or a follow-up job, so the job first completes without its result.
+    pub(crate) fn refused(&self, reason: &str) -> Self {
+        if let Self::Complete(_) = self {
+            return Self::Withhold(format!("the result is withheld, because the database refuses it: {reason}"));
+        }
+        let error =
+            format!("the handler has returned, but its completion and follow-up jobs cannot be stored: {reason}");
+        Self::Fail(AttemptFailure { outcome: Outcome::Failed, error, next: Next::Dead })
+    }
+
     /// Returns the job's result if the attempt completed.
     pub fn result(&self) -> Option<&str> {
         if let Self::Complete(result) = self { Some(result) } else { None }

@@ -2,6 +2,7 @@
 
 mod database_waits;
 pub(crate) mod end;
+mod interruption;
 pub(crate) mod log;
 pub(crate) mod outbox;
 pub(crate) mod record;

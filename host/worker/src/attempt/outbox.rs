@@ -6,7 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use jobq_queue::{Claimed, Due, Id, JobType, Lease, NewJob, OnDuplicate, Status, StoreError, TraceParent};
+use jobq_queue::{
+    Claimed, Digest, Due, Id, JobType, Lease, NewJob, OnDuplicate, Status, StoreError, Timestamp, TraceParent,
+};
 use jobq_sandbox::{FollowUp, FollowUpError, FollowUps, Owner};
 use parking_lot::{Mutex, MutexGuard};
 
@@ -23,6 +25,10 @@ pub(crate) struct Outbox {
     caller: Caller,
     job_types: Arc<JobTypes>,
     lease: Lease,
+    id: Id,
+    created_at: Timestamp,
+    /// How many jobs of each type the handler has enqueued outside every step.
+    outside_steps: Mutex<HashMap<JobType, u32>>,
     database_waits: DatabaseWaits,
     /// The trace of the running job, which its follow-ups continue.
     trace_parent: Option<TraceParent>,
@@ -55,6 +61,9 @@ impl Outbox {
             caller,
             job_types,
             lease,
+            id: job.id.clone(),
+            created_at: job.created_at,
+            outside_steps: Mutex::default(),
             database_waits,
             trace_parent,
             jobs: Mutex::default(),
@@ -77,6 +86,9 @@ impl Outbox {
         }
         let mut job = self.job_types.follow_up(job)?;
         inherit_trace(&mut job, self.trace_parent.as_ref());
+        if !commits.include_step() {
+            job.id = self.next_stable_id(&job.job_type);
+        }
 
         let facts = self.facts(&mut job, &commits).await?;
         authorize(&self.caller, &job, &facts, &self.job_types)?;
@@ -92,11 +104,20 @@ impl Outbox {
             _ => job.id.clone(),
         };
 
+        job.is_id_known = id == job.id;
         self.reserve_room(&job.job_type).await?;
         let id_text = id.to_string();
         self.totals.lock().count_added(&job.job_type);
         self.jobs().add(id, job, commits);
         Ok(id_text)
+    }
+
+    /// Returns the id of the next job that is enqueued outside every step. It is the same in every attempt, because a
+    /// step may have passed it on, although only the last attempt commits the job.
+    fn next_stable_id(&self, job_type: &JobType) -> Id {
+        let number = *self.outside_steps.lock().entry(job_type.clone()).and_modify(|count| *count += 1).or_default();
+        let seed = format!("{job_type} {number} {}", self.id);
+        Id::derive(self.created_at.as_millis().unsigned_abs(), Digest::of(seed.as_bytes()))
     }
 
     /// Gathers what is needed to authorise `job`, and replaces the aliases among its parents.

@@ -3,6 +3,7 @@
 //! A full disk or a locked database must not lose an outcome, so both are retried until they succeed or fail
 //! permanently.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use jobq_queue::{
 use jobq_sandbox::GuestOutcome;
 
 use super::end::{AttemptEnd, decide};
-use super::log;
+use super::{interruption, log};
 use crate::JobTypeOptions;
 use crate::retry::retry_transient;
 use crate::state::PoolState;
@@ -27,6 +28,8 @@ pub(crate) struct Past {
     pub(crate) resumed: Resumed,
     /// Whether the version that has run is known to have written the job's whole history.
     pub(crate) is_own_history: bool,
+    /// Whether the handler may have had effects in this attempt.
+    pub(crate) may_have_acted: bool,
 }
 
 /// Decides how an attempt of job `id` ends.
@@ -40,7 +43,13 @@ pub(crate) async fn conclude(
     outcome: GuestOutcome,
     type_options: &JobTypeOptions,
 ) -> AttemptEnd {
-    let Past { max_attempts, resumed: Resumed { forgiven, stuck_since, .. }, is_own_history } = past;
+    let Past { max_attempts, resumed: Resumed { forgiven, stuck_since, .. }, is_own_history, may_have_acted } = past;
+    if let Some(failure) = interruption::unrepeatable(pool, &receipt.lease, &outcome)
+        && may_have_acted
+        && !type_options.policy.may_repeat(max_attempts)
+    {
+        return AttemptEnd::Fail(failure);
+    }
     match &outcome {
         GuestOutcome::Failed { after, .. } => receipt.group_hold = type_options.group_hold(*after),
         GuestOutcome::Continued(reason) => log::note(receipt, reason.note()),
@@ -57,7 +66,11 @@ pub(crate) async fn conclude(
     let earlier = if needs_earlier { earlier_outcomes(pool, id, forgiven).await } else { Vec::new() };
 
     let tries = Tries { attempt: receipt.attempt, forgiven, max_attempts, earlier: &earlier, warm: receipt.warm };
-    decide(outcome, tries, type_options, fastrand::f64())
+    let mut end = decide(outcome, tries, type_options, fastrand::f64());
+    if let AttemptEnd::Fail(failure @ AttemptFailure { outcome: Outcome::TimedOut, next: Next::Dead, .. }) = &mut end {
+        interruption::give_up_on_losers(pool, id, &receipt.lease, failure).await;
+    }
+    end
 }
 
 /// Returns how the earlier attempts of a job ended, except the first `forgiven`.
@@ -97,8 +110,8 @@ pub(crate) async fn record(pool: &PoolState, id: &Id, receipt: &Receipt, end: &A
     _ = retry_transient(write, report).await;
 }
 
-/// Records the outcome of an attempt of job `id`, and logs it. If the table refuses a result, the job is recorded as
-/// dead.
+/// Records the outcome of an attempt of job `id`, and logs it. If the database refuses the completion, the attempt
+/// [ends in another way](AttemptEnd::refused).
 ///
 /// # Errors
 ///
@@ -111,21 +124,19 @@ pub(crate) async fn try_record(
     end: &AttemptEnd,
     follow_ups: &[NewJob],
 ) -> Result<AttemptWrite, StoreError> {
-    let refused;
-    let (written, end) = match write(pool, context, receipt.clone(), end.clone(), follow_ups).await {
-        Err(StoreError::Refused(reason)) if end.outcome() == Outcome::Completed => {
-            let error = format!("the result cannot be stored: {reason}");
-            refused = AttemptEnd::Fail(AttemptFailure { outcome: Outcome::Failed, error, next: Next::Dead });
-            (write(pool, context, receipt.clone(), refused.clone(), &[]).await?, &refused)
-        }
-        written => (written?, end),
+    let mut end = Cow::Borrowed(end);
+    let written = loop {
+        end = match write(pool, context, receipt.clone(), end.as_ref().clone(), follow_ups).await {
+            Err(StoreError::Refused(reason)) if end.outcome() == Outcome::Completed => Cow::Owned(end.refused(&reason)),
+            written => break written?,
+        };
     };
 
     pool.store.ended(&receipt.lease);
     match written {
         AttemptWrite::Done => {
             pool.attempts.count_recorded();
-            pool.events.recorded(id, receipt, end);
+            pool.events.recorded(id, receipt, &end);
         }
         AttemptWrite::LeaseLost => tracing::debug!("an attempt of job {id} ended after its lease was lost"),
     }

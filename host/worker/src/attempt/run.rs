@@ -76,7 +76,7 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, source: Source, hand
 
     // 3. Run the handler, and free the slot.
     let invocation = Invocation::new(&pool, &job_types, job, &*handler, type_options, &handle);
-    let (mut outcome, mut receipt) = invocation.run(&handle).await;
+    let (AttemptReport { mut outcome, may_have_acted, .. }, mut receipt) = invocation.run(&handle).await;
     if !is_deployed {
         outcome.offer_worker(job.job_type.as_str());
     }
@@ -90,7 +90,7 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, source: Source, hand
     drop(slot);
 
     // 4. Decide what becomes of the job, and record that.
-    let past = invocation.steps.past().await;
+    let past = invocation.steps.past(may_have_acted).await;
     let end = record::conclude(&pool, &job.id, &mut receipt, past, outcome, type_options).await;
     if let Some(span) = span {
         span.end(&end);
@@ -102,7 +102,7 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, source: Source, hand
 async fn pause_after_shortage(job: &Claimed, reason: &str, handle: &AttemptHandle) {
     let id = &job.id;
     let job_type = &job.job_type;
-    tracing::warn!("job {id} of type `{job_type}` will run again later, without counting this attempt: {reason}");
+    tracing::warn!("the host has ended an attempt of job {id} of type `{job_type}`: {reason}");
     _ = tokio::time::timeout(SHORTAGE_PAUSE, handle.wait_for_stop()).await;
 }
 
@@ -317,10 +317,13 @@ impl<'a> Invocation<'a> {
     }
 
     /// Runs the handler. A panic in the host ends only this attempt, as a trap.
-    async fn run(&self, handle: &Arc<AttemptHandle>) -> (GuestOutcome, Receipt) {
+    async fn run(&self, handle: &Arc<AttemptHandle>) -> (AttemptReport, Receipt) {
         let call = match &self.job.payload {
             Ok(payload) => self.call(payload.clone()),
-            Err(error) => return (unreadable_payload(error), Receipt::of(self.job, Duration::ZERO)),
+            Err(error) => {
+                let report = AttemptReport::unmeasured(unreadable_payload(error), Duration::ZERO);
+                return (report, Receipt::of(self.job, Duration::ZERO));
+            }
         };
         let timeout = self.type_options.timeout(self.job.timeout);
         let limits = Limits { timeout, ..self.type_options.limits.clone() };
@@ -344,7 +347,7 @@ impl<'a> Invocation<'a> {
         receipt.warm = report.warm;
         receipt.digest = self.handler.digest();
         receipt.lines = log::take_lines(handle).await;
-        (report.outcome, receipt)
+        (report, receipt)
     }
 
     /// Returns the follow-up jobs that are to be committed together with the job's completion. They are returned

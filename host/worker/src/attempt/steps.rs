@@ -83,13 +83,13 @@ impl JobSteps {
     }
 
     /// Returns what decides the job's fate, once the handler has ended.
-    pub(crate) async fn past(&self) -> Past {
+    pub(crate) async fn past(&self, may_have_acted: bool) -> Past {
         let mut resumed = self.resumed;
         if self.cache.lock().await.has_progressed() {
             resumed.forgiven = self.attempt.saturating_sub(1);
         }
         let is_own_history = self.digest.is_some() && !self.has_other_version.load(Ordering::Relaxed);
-        Past { max_attempts: self.max_attempts, resumed, is_own_history }
+        Past { max_attempts: self.max_attempts, resumed, is_own_history, may_have_acted }
     }
 
     /// Repeats a call to the store while it fails transiently, because a locked database or a full disk must not end
@@ -132,7 +132,11 @@ impl Steps for JobSteps {
         }
         let load = || self.pool.store.load_steps(self.lease.clone());
         let stored = self.retried("load the steps", load).await?.ok_or(StepError::LeaseLost)?;
-        let steps = stored.iter().map(|step| recorded(&step.record, None)).collect();
+        let records: Vec<_> = stored.iter().map(|step| step.record.clone()).collect();
+        let mut steps = recorded(&records, None);
+        for (step, stored) in steps.iter_mut().zip(&stored) {
+            step.tmp_files.clone_from(&stored.tmp_files);
+        }
         self.has_other_version.store(stored.iter().any(|step| step.record.digest != self.digest), Ordering::Relaxed);
         *self.cache.lock().await = StepCache::load(stored);
         Ok(steps)
@@ -157,7 +161,7 @@ impl Steps for JobSteps {
         Ok(StepState::Open { earlier_tries })
     }
 
-    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
+    async fn finish(&self, name: &str, value: Vec<u8>, tmp_files: Option<String>) -> Result<(), StepError> {
         let mut cache = self.cache.lock().await;
         if value.len() > cache.room() {
             return Err(StepError::TotalTooLarge);
@@ -178,6 +182,7 @@ impl Steps for JobSteps {
                 lease,
                 name,
                 value: value.clone(),
+                tmp_files: tmp_files.clone(),
                 follow_ups: follow_ups.clone(),
                 holders: holders.clone(),
             };
@@ -254,13 +259,6 @@ impl Steps for JobSteps {
         written(self.retried("store a patch", store).await?)?;
         cache.waiting(marker, position);
         cache.finished("true".len());
-        Ok(())
-    }
-
-    async fn drop_patches(&self, markers: Vec<String>) -> Result<(), StepError> {
-        let drop = || self.pool.store.drop_patches(WriteContext::local(), self.lease.clone(), markers.clone());
-        written(self.retried("drop a patch", drop).await?)?;
-        self.cache.lock().await.dropped(&markers);
         Ok(())
     }
 

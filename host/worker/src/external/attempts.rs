@@ -64,7 +64,8 @@ pub(crate) async fn end(
         group_hold: None,
     };
     // The daemon can't see which version of the handler a worker runs.
-    let past = Past { max_attempts: job.max_attempts, resumed: job.resumed, is_own_history: false };
+    let past =
+        Past { max_attempts: job.max_attempts, resumed: job.resumed, is_own_history: false, may_have_acted: true };
     let end = record::conclude(pool, &job.id, &mut receipt, past, outcome, &type_options).await;
     record::try_record(pool, context, &job.id, &receipt, &end, follow_ups).await
 }

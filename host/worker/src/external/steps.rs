@@ -1,17 +1,17 @@
 //! Steps for external workers. No state is kept in memory, so any daemon can handle a request.
 //!
-//! The worker therefore says which steps its handler has reached. A replay reads only the step that it names, so that
-//! it takes linear time. Any other request reads the job's list of steps, in order to check the history and the limits.
+//! The worker therefore says which steps its handler has reached. A request to replay a step reads only that step, so
+//! that a replay takes linear time. Any other request reads the job's list of steps, in order to check the history and the limits.
 
 use jobq_queue::{
-    AttemptWrite, HeldJob, Lease, LeaseState, NewJob, NextTry, Outcome, StepBegin, StepFinish, StepRecord, StepWrite,
-    StoreError, StoredStep, WriteContext,
+    AttemptWrite, HeldJob, Id, Lease, LeaseState, NewJob, NextTry, Outcome, StepBegin, StepFinish, StepRecord,
+    StepWrite, StoreError, StoredStep, WriteContext,
 };
-use jobq_sandbox::{Begin, Patch, Refusal, Replay, StepError, StepFailure, StepLimits, StepRetry, StepState};
+use jobq_sandbox::{Begin, Change, Patch, Refusal, StepError, StepFailure, StepLimits, StepRetry, StepState, Verdict};
 
 use super::attempts::{end, note_error};
 use super::continuation::{self, WorkerState};
-use super::workers::{ExternalWorkers, LeaseEndReason, Report, Reported, cut, in_trace_of};
+use super::workers::{ExternalWorkers, LeaseEndReason, Report, Reported, cut, follow_ups_of};
 use crate::JobTypeOptions;
 use crate::attempt::record::with_follow_ups;
 use crate::attempt::room;
@@ -111,24 +111,26 @@ impl ExternalWorkers {
         self.end_if_refused(context, lease, &job, failed, "step", name).await
     }
 
-    /// Returns the names of the settled steps and waits, in the order in which they ended.
-    pub async fn step_history(&self, lease: &Lease) -> Result<Vec<String>, StepRequestError> {
+    /// Returns the id of the job, and its settled steps and waits in the order in which they ended.
+    pub async fn step_history(&self, lease: &Lease) -> Result<(Id, Vec<StepRecord>), StepRequestError> {
         let job = self.held_job(lease).await?;
-        Ok(replay(&self.step_records(&job).await?, lease, &[]).history())
+        let mut steps = self.step_records(&job).await?;
+        steps.retain(StepRecord::is_settled);
+        steps.sort_by_key(|step| step.turn);
+        Ok((job.id, steps))
     }
 
-    /// Returns whether the job takes the new branch of the change `id`. `parent` is the enclosing step, if any.
+    /// Returns whether the job takes the new branch of a change.
     pub async fn patched(
         &self,
         context: &WriteContext,
         lease: &Lease,
-        id: &str,
-        parent: Option<&str>,
+        change: Change<'_>,
         reached: &[String],
     ) -> Result<bool, StepRequestError> {
         let job = self.held_job(lease).await?;
-        let patched = self.try_patched(Request { context, lease, job: &job }, id, parent, reached).await;
-        self.end_if_refused(context, lease, &job, patched, "patch", id).await
+        let patched = self.try_patched(Request { context, lease, job: &job }, change, reached).await;
+        self.end_if_refused(context, lease, &job, patched, "patch", change.id).await
     }
 
     /// Makes the job dead, even if this attempt has just suspended it.
@@ -168,25 +170,27 @@ impl ExternalWorkers {
             earlier_tries = record.begun.saturating_sub(u32::from(is_of_this_attempt && record.is_open()));
             if let Some(outcome) = outcome(stored) {
                 // A worker never resends `begin` for a step that it has ended, so this is a second step with that name.
-                return if is_of_this_attempt { Err(StepError::Duplicate.into()) } else { Ok(outcome) };
+                let is_duplicate = is_of_this_attempt && !is_given_up(&outcome);
+                return if is_duplicate { Err(StepError::Duplicate.into()) } else { Ok(outcome) };
             }
         }
 
         let records = self.step_records(job).await?;
         check_parent(&records, lease, step.parent)?;
-        let mut replay = replay(&records, lease, worker.reached);
-        replay.begin(step)?;
+        let verdict = replay(&records, lease, worker.reached).begin(step)?;
         let is_repeated = is_running(&records, lease, step.name);
         if !is_repeated && continuation::reason(job, lease, &records, worker, self.pool.store.now()).is_some() {
             return Ok(StepState::Backoff);
         }
-        self.drop_patches(request, replay.take_passed_patches(step.parent)).await?;
 
         let begin = begin_request(request, &records, step.name, step.parent)?;
         match self.pool.store.begin_step(request.context, begin).await? {
-            StepWrite::NotDue => Ok(StepState::Backoff),
-            write => Ok(written(write).map(|()| StepState::Open { earlier_tries })?),
+            StepWrite::NotDue => return Ok(StepState::Backoff),
+            write => written(write)?,
         }
+        let Verdict::GiveUp(failure) = verdict else { return Ok(StepState::Open { earlier_tries }) };
+        self.try_fail(request, step.name, failure.clone(), StepRetry::Never, None).await?;
+        Ok(StepState::Failed(failure))
     }
 
     async fn try_finish(
@@ -208,12 +212,13 @@ impl ExternalWorkers {
             }
             room::require(&self.pool, &follow_ups).await?;
         }
-        let follow_ups = in_trace_of(job, follow_ups);
+        let follow_ups = follow_ups_of(job, follow_ups);
         let value = value.into_bytes();
         let finish = StepFinish {
             lease: lease.clone(),
             name: name.to_owned(),
             value,
+            tmp_files: None,
             follow_ups: follow_ups.clone(),
             holders: Vec::new(),
         };
@@ -246,31 +251,17 @@ impl ExternalWorkers {
         Ok(if fail.next == NextTry::Never { Some(failure) } else { None })
     }
 
-    async fn try_patched(
-        &self,
-        request: Request<'_>,
-        id: &str,
-        parent: Option<&str>,
-        reached: &[String],
-    ) -> Checked<bool> {
+    async fn try_patched(&self, request: Request<'_>, change: Change<'_>, reached: &[String]) -> Checked<bool> {
         let Request { context, lease, job } = request;
-        let marker = Replay::marker(id);
-        StepLimits::check_name(&marker)?;
+        StepLimits::check_name(&change.marker())?;
         let records = self.step_records(job).await?;
-        let patch = replay(&records, lease, reached).patch(id, parent);
-        if patch == Patch::Missed {
+        let (Patch::Recorded(marker) | Patch::New(marker)) = replay(&records, lease, reached).patch(change) else {
             return Ok(false);
-        }
-        // A marker that exists is stored again, which tells later requests that this attempt has asked about it.
-        written(self.pool.store.store_patch(context, begin_request(request, &records, &marker, parent)?).await?)?;
+        };
+        // A marker that exists is stored again, which tells later requests that this attempt has reached it.
+        let marker = begin_request(request, &records, &marker, change.parent)?;
+        written(self.pool.store.store_patch(context, marker).await?)?;
         Ok(true)
-    }
-
-    pub(super) async fn drop_patches(&self, request: Request<'_>, markers: Vec<String>) -> Checked<()> {
-        if markers.is_empty() {
-            return Ok(());
-        }
-        Ok(written(self.pool.store.drop_patches(request.context, request.lease.clone(), markers).await?)?)
     }
 
     /// Ends the attempt if `result` is a refusal of the step, wait or patch `name`. `kind` says which it is.
@@ -352,6 +343,11 @@ fn begin_request(
         parent: parent.map(str::to_owned),
         position: StepCache::without_outcomes(records).positions([name].into_iter())?[0],
     })
+}
+
+/// Returns whether `begin` itself has stored this outcome, so that a worker may be repeating that request.
+fn is_given_up(outcome: &StepState) -> bool {
+    matches!(outcome, StepState::Failed(failure) if failure.name == StepFailure::INTERRUPTED)
 }
 
 fn is_running(records: &[StepRecord], lease: &Lease, name: &str) -> bool {

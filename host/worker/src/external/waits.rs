@@ -77,11 +77,7 @@ impl ExternalWorkers {
         }
 
         let records = self.step_records(job).await?;
-        let mut replay = replay(&records, lease, worker.reached);
-        replay.wait(waits)?;
-        if replay.is_new_wait(waits) {
-            self.drop_patches(request, replay.take_passed_patches(None)).await?;
-        }
+        replay(&records, lease, worker.reached).wait(waits)?;
 
         let now = self.pool.store.now();
         let reason = continuation::reason(job, lease, &records, worker, now);

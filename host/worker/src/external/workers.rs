@@ -11,7 +11,7 @@ use jobq_queue::{
     AttemptWrite, ExternalWorker, HeldJob, JobType, Lease, LeaseState, LogLine, LogSource, NewJob, Outcome, Progress,
     StoreError, Timestamp, WriteContext,
 };
-use jobq_sandbox::{GuestOutcome, Secrets};
+use jobq_sandbox::{GuestOutcome, Secrets, StepLimits};
 use tokio::sync::watch;
 
 use super::attempts::{end, note_error};
@@ -22,9 +22,6 @@ use crate::deployments::external::DeployedAs;
 use crate::machine::steps::replay;
 use crate::state::PoolState;
 use crate::{JobTypeOptions, WorkerOptions};
-
-/// The most bytes of a secret's name that are stored.
-const MAX_SECRET_NAME: usize = 128;
 
 /// A handle through which external workers claim jobs and report on them.
 pub struct ExternalWorkers {
@@ -40,8 +37,8 @@ pub enum Report {
     Completed {
         /// The result, as JSON text.
         result: String,
-        /// If the worker has withheld the result, the name of the secret in it.
-        withheld_secret: Option<String>,
+        /// Why the worker has withheld the result, if it has.
+        withheld: Option<String>,
         /// The jobs to enqueue in the same transaction.
         follow_ups: Vec<NewJob>,
         /// The names of the steps and waits that the handler has reached.
@@ -54,6 +51,8 @@ pub enum Report {
     Fatal(String),
     /// The job runs again after this delay, and the attempt doesn't count.
     Snoozed(Duration),
+    /// The worker is shutting down, and has interrupted the handler.
+    Interrupted,
 }
 
 /// Why a lease has ended.
@@ -86,11 +85,6 @@ pub enum Reported {
     LeaseEnded(LeaseEndReason),
     /// The handler has left its history, so the attempt has ended with this error instead of completing.
     Refused(String),
-    /// Nothing was recorded, because the result is larger than the type allows. The attempt continues.
-    TooLarge {
-        /// The maximum size in bytes.
-        limit: usize,
-    },
 }
 
 impl ExternalWorkers {
@@ -226,20 +220,25 @@ impl ExternalWorkers {
         let secrets = self.secrets_of(&job);
         let mut follow_ups = Vec::new();
         let outcome = match report.clone() {
-            Report::Completed { result, .. } if result.len() > limit => return Ok(Reported::TooLarge { limit }),
-            Report::Completed { result, withheld_secret, follow_ups: jobs, reached } => {
+            Report::Completed { result, withheld, follow_ups: jobs, reached } => {
                 if let Err(error) = replay(&self.step_records(&job).await?, lease, &reached).complete() {
                     return Ok(Reported::Refused(self.refuse(context, lease, &job, error.of_job()).await?));
                 }
-                follow_ups = in_trace_of(&job, jobs);
-                match withheld_secret.as_deref().or_else(|| secrets.whole_in(&result)) {
-                    Some(name) => GuestOutcome::with_secret_in_result(&cut(name.to_owned(), MAX_SECRET_NAME)),
-                    None => GuestOutcome::Completed(result),
+                follow_ups = follow_ups_of(&job, jobs);
+                if let Some(reason) = withheld {
+                    GuestOutcome::withheld(&cut(secrets.redact(reason), StepLimits::MESSAGE))
+                } else if result.len() > limit {
+                    GuestOutcome::with_large_result(result.len() as u64, limit, "return less")
+                } else if let Some(name) = secrets.whole_in(&result) {
+                    GuestOutcome::with_secret_in_result(name)
+                } else {
+                    GuestOutcome::Completed(result)
                 }
             }
             Report::Failed(error, after) => GuestOutcome::Failed { message: cut(secrets.redact(error), limit), after },
             Report::Fatal(error) => GuestOutcome::Fatal(cut(secrets.redact(error), limit)),
             Report::Snoozed(delay) => GuestOutcome::Snoozed(delay),
+            Report::Interrupted => GuestOutcome::Stopped,
         };
         let write = async {
             room::require(&self.pool, &follow_ups).await?;
@@ -287,10 +286,12 @@ impl ExternalWorkers {
     }
 }
 
-/// Gives the trace parent of `job` to each follow-up that has no trace parent of its own, and returns the follow-ups.
-pub(super) fn in_trace_of(job: &HeldJob, mut follow_ups: Vec<NewJob>) -> Vec<NewJob> {
+/// Prepares the follow-ups that a worker has sent for `job`. The worker has chosen their ids, and each continues the
+/// job's trace unless it has its own.
+pub(super) fn follow_ups_of(job: &HeldJob, mut follow_ups: Vec<NewJob>) -> Vec<NewJob> {
     for follow_up in &mut follow_ups {
         inherit_trace(follow_up, job.trace_parent.as_ref());
+        follow_up.is_id_known = true;
     }
     follow_ups
 }
@@ -302,6 +303,7 @@ fn reply_for(report: &Report, state: &LeaseState) -> Reported {
         Report::Completed { .. } => Outcome::Completed,
         Report::Failed(..) | Report::Fatal(_) => Outcome::Failed,
         Report::Snoozed(_) => Outcome::Snoozed,
+        Report::Interrupted => Outcome::Requeued,
     };
     if *state == LeaseState::Ended(reported) { Reported::Recorded } else { Reported::LeaseEnded(state.into()) }
 }
@@ -345,12 +347,8 @@ mod tests {
 
     #[test]
     fn a_repeated_report_gets_the_same_response_as_the_first() {
-        let done = Report::Completed {
-            result: "1".into(),
-            withheld_secret: None,
-            follow_ups: Vec::new(),
-            reached: Vec::new(),
-        };
+        let done =
+            Report::Completed { result: "1".into(), withheld: None, follow_ups: Vec::new(), reached: Vec::new() };
         let failed = Report::Failed("no".into(), None);
         let ended = LeaseState::Ended;
         for (report, state, expected) in [

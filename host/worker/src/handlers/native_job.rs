@@ -107,7 +107,12 @@ impl NativeJob {
     /// Returns whether this job takes the new branch of the change `id` to its workflow. The result is `false` if an
     /// earlier attempt passed this point without making the call.
     pub async fn patched(&self, id: &str) -> bool {
-        self.steps.patched(id).await
+        self.steps.patched(id, false).await
+    }
+
+    /// Takes the place of [`patched`](Self::patched) once the handler has only the new branch.
+    pub async fn retire_patch(&self, id: &str) {
+        self.steps.patched(id, true).await;
     }
 
     /// Sleeps without holding a slot. `duration` counts from the first attempt that reaches this call.

@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use jobq_sandbox::{
-    Begin, FirstWait, GuestOutcome, Owner, Refusal, Spent, Standing, StepFailure, StepGate, StepRetry, StepState, Wait,
-    WaitFor, WaitMode, Waited,
+    Begin, Change, FirstWait, GuestOutcome, Owner, Refusal, Spent, Standing, StepFailure, StepGate, StepRetry,
+    StepState, Wait, WaitFor, WaitMode, Waited,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -49,9 +49,9 @@ impl NativeSteps {
         }
     }
 
-    pub(super) async fn patched(&self, id: &str) -> bool {
+    pub(super) async fn patched(&self, id: &str, is_retired: bool) -> bool {
         let parent = current_step();
-        let patched = self.gate.lock().await.patched(id, parent.as_deref()).await;
+        let patched = self.gate.lock().await.patched(Change { id, parent: parent.as_deref(), is_retired }).await;
         self.or_end(patched).await
     }
 
@@ -91,7 +91,7 @@ impl NativeSteps {
         work: impl Future<Output = Result<T, JobError>>,
     ) -> Result<Vec<u8>, StepFailure> {
         let name = step.name;
-        let standing = Standing { spent: (self.spent)(), is_warm: false };
+        let standing = Standing { spent: (self.spent)(), is_warm: false, would_lose_files: false };
         let begun = self.gate.lock().await.begin(step, standing).await;
         match self.or_end(begun).await {
             StepState::Finished(json) => return Ok(json),
@@ -105,7 +105,7 @@ impl NativeSteps {
             Err(error) => Ok(self.fail(step, error).await?),
         };
         let json = self.or_end(json).await;
-        let finished = self.gate.lock().await.finish(name, json.clone()).await;
+        let finished = self.gate.lock().await.finish(name, json.clone(), None).await;
         self.or_end(finished).await;
         Ok(json)
     }

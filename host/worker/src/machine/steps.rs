@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use jobq_queue::policy::race;
 use jobq_queue::{Lease, NextTry, StepRecord, StoredStep};
 use jobq_sandbox::{RecordedStep, Replay, StepError, StepFailure, StepLimits, StepState, Wait};
 
@@ -144,11 +145,6 @@ impl StepCache {
         self.has_progressed = true;
     }
 
-    /// Records that the store has deleted these markers.
-    pub(crate) fn dropped(&mut self, markers: &[String]) {
-        self.steps.retain(|name, _| !markers.contains(name));
-    }
-
     pub(crate) const fn has_progressed(&self) -> bool {
         self.has_progressed
     }
@@ -174,23 +170,30 @@ impl StepCache {
     }
 }
 
-/// Returns what a replay has to know about a step. `running` is the fencing token of the attempt that replays it.
-pub(crate) fn recorded(step: &StepRecord, running: Option<i64>) -> RecordedStep {
-    RecordedStep {
-        name: step.name.clone(),
-        parent: step.parent.clone(),
-        is_wait: step.is_wait(),
-        is_patch: step.is_patch(),
-        is_settled: step.is_settled(),
-        turn: step.turn,
-        was_interrupted: step.interrupted(running) > 0,
-    }
+/// Returns what a replay has to know about a job's steps. `running` is the fencing token of the attempt that replays
+/// them.
+pub(crate) fn recorded(steps: &[StepRecord], running: Option<i64>) -> Vec<RecordedStep> {
+    let convert = |step: &StepRecord| {
+        let was_interrupted = step.interrupted(running) > 0;
+        RecordedStep {
+            name: step.name.clone(),
+            parent: step.parent.clone(),
+            is_wait: step.is_wait(),
+            is_patch: step.is_patch(),
+            is_settled: step.is_settled(),
+            turn: step.turn,
+            was_interrupted,
+            is_left_behind: was_interrupted && race::is_left_behind(steps, step),
+            tmp_files: None,
+        }
+    };
+    steps.iter().map(convert).collect()
 }
 
 /// Returns how far the attempt with this `lease` has replayed `records`. Records that the attempt has written count as
 /// reached.
 pub(crate) fn replay(records: &[StepRecord], lease: &Lease, reached: &[String]) -> Replay {
-    let mut replay = Replay::new(records.iter().map(|step| recorded(step, Some(lease.token))).collect());
+    let mut replay = Replay::new(recorded(records, Some(lease.token)));
     let written = records.iter().filter(|step| step.lease == lease.token).map(|step| &step.name);
     for name in written.chain(reached) {
         replay.reach(name);
@@ -199,7 +202,7 @@ pub(crate) fn replay(records: &[StepRecord], lease: &Lease, reached: &[String]) 
 }
 
 /// Returns the value or the final failure of a step, or `None` if it isn't settled.
-pub fn outcome(StoredStep { record, value, details }: StoredStep) -> Option<StepState> {
+pub fn outcome(StoredStep { record, value, details, .. }: StoredStep) -> Option<StepState> {
     if let Some(value) = value {
         return Some(StepState::Finished(value));
     }

@@ -89,7 +89,7 @@ impl Uncommitted {
         // holder replaces a job in the queue, so a job with this id exists whatever is committed. Second, some
         // transaction would commit `job` but not the holder.
         if holder.job.id == id && !holder.commits.0.is_superset(&commits.0) {
-            self.add(id.clone(), NewJob { id: id.clone(), ..job.clone() }, commits.clone());
+            self.add(id.clone(), NewJob { id: id.clone(), is_id_known: true, ..job.clone() }, commits.clone());
         }
         Some(id)
     }

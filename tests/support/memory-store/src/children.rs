@@ -204,6 +204,7 @@ impl Table {
         follow_ups.reverse();
         Relatives {
             follow_ups,
+            lacks_parent: self.dependencies.has(job, DependencyState::Waived),
             parents: parents.take(Relatives::LISTED).collect(),
             children: children.take(Relatives::LISTED).collect(),
         }

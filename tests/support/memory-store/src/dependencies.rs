@@ -68,8 +68,17 @@ impl Dependencies {
     }
 
     /// Removes a deleted job's dependencies on its parents, and marks the job as changed for its children.
-    pub(crate) fn delete(&mut self, job: JobRef) {
+    pub(crate) fn delete(&mut self, job: JobRef, has_completed: bool) {
         self.remove(job, |_| true);
+        for child in self.children_of(job).collect::<Vec<_>>() {
+            if let Some(entry) = self.entries.get_mut(&(child, job))
+                && has_completed
+                && entry.state != DependencyState::Met
+            {
+                entry.any_end = true;
+                entry.state = DependencyState::Waiting;
+            }
+        }
         self.parent_changed(job);
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Edit, Edited, Event, Id, Timestamp};
+use jobq_queue::{DropSteps, Edit, Edited, Event, Id, Timestamp};
 
 use crate::children::set_timing;
 use crate::table::Table;
@@ -16,7 +16,15 @@ impl Table {
         if status.after(Event::Claim).is_none() {
             return Edited::Forbidden(status);
         }
+        let signal =
+            edit.payload.as_ref().and_then(|payload| self.rows[&job].signal_against(payload, &DropSteps::None));
+        if let Some(name) = signal {
+            return Edited::Signalled(name);
+        }
         self.change(job, |row| {
+            if edit.payload.as_ref().is_some_and(|payload| !payload.is_same(&row.job.payload)) {
+                row.delete_signals(author, now);
+            }
             row.history.changed("edited", edit.detail(now), author, now);
             if let Some(due) = edit.due {
                 set_timing(&mut row.job, |timing| timing.rescheduled(due.instant(now), now));

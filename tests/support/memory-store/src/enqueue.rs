@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use jobq_queue::policy::replace::{self, Replacement, cycle_refusal, superseded_error};
 use jobq_queue::{
     AttemptRules, CancelledBy, Crashes, Dependency, Due, Enqueued, Id, Job, JobRef, Key, Lease, NewJob, OnDuplicate,
-    Status, StoreError, Timestamp,
+    Status, StoreError, Timestamp, WriteContext,
 };
 
 use crate::history::{History, Row};
@@ -56,7 +56,22 @@ impl Table {
                 new.tags.inherit(&creator.job.tags);
             }
         }
-        self.enqueue(jobs, now)
+        let known: Vec<Option<Id>> = jobs.iter().map(|new| new.is_id_known.then(|| new.id.clone())).collect();
+        let enqueued = self.enqueue(jobs, now)?;
+        for (id, result) in known.into_iter().zip(&enqueued) {
+            if let Some(alias) = id.filter(|id| id != result.id())
+                && let Some(holder) = self.indexes.of_id(result.id())
+            {
+                self.aliases.entry(alias).or_insert(holder);
+            }
+        }
+        Ok(enqueued)
+    }
+
+    /// Returns the job that `id` is an alias of.
+    pub fn alias(&self, id: &Id) -> Option<Id> {
+        let holder = self.aliases.get(id).filter(|_| self.find(id).is_none())?;
+        self.rows.get(holder).map(|row| row.job.id.clone())
     }
 
     /// Adds jobs and then their dependencies, as an application does with `INSERT … ON CONFLICT DO NOTHING`.
@@ -214,6 +229,9 @@ impl Table {
                 if replace::former_creator(holder.enqueued_by.as_ref(), &new).is_some() {
                     self.disown(old, now);
                 }
+                if !new.payload.is_same(&holder.payload) {
+                    self.change(old, |row| row.delete_signals(&WriteContext::local().author, now));
+                }
                 let Job { id, created_at, blocked, lease, worker, enqueued_by, .. } = self.rows[&old].job.clone();
                 let job = Job {
                     id,
@@ -229,10 +247,13 @@ impl Table {
             }
             Replacement::Supersede => {
                 self.cancel_by(old, CancelledBy::Replacement, &superseded_error(&new.id), now);
+                let inherits_signals = new.payload.is_same(&holder.payload);
                 let added = self.add_row(new, now)?;
                 self.dependencies.move_children(old, successor);
-                let signals = self.change(old, |row| std::mem::take(&mut row.signals)).unwrap_or_default();
-                self.change(successor, |row| row.signals = signals);
+                if inherits_signals {
+                    let signals = self.change(old, |row| std::mem::take(&mut row.signals)).unwrap_or_default();
+                    self.change(successor, |row| row.signals = signals);
+                }
                 let parents = self.dependencies.parents_of(old).filter_map(|(parent, entry)| {
                     let parent = self.rows.get(&parent).filter(|row| !row.job.status.is_terminal())?;
                     Some(Dependency { parent: parent.job.id.clone(), any_end: entry.any_end })

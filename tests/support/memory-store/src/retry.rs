@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 
 use jobq_queue::model::manual_change::retry_detail;
 use jobq_queue::{
-    BulkResult, CancelledBy, DependencyState, DropSteps, Event, Id, Job, JobRef, Retried, Status, Timestamp,
+    BulkResult, CancelledBy, DependencyState, DropSteps, Edit, Event, Id, Job, JobRef, Payload, Retried, Status,
+    Timestamp,
 };
 
+use crate::dependencies::Entry;
 use crate::table::Table;
 
 impl Table {
@@ -14,6 +16,26 @@ impl Table {
     pub fn retry(&mut self, id: &Id, steps: &DropSteps, author: &str, now: Timestamp) -> Retried {
         let Some(job) = self.indexes.of_id(id) else { return Retried::NotFound };
         self.retry_one(job, steps, author, now)
+    }
+
+    /// Like [`retry`](Self::retry), but also gives the job a new payload.
+    pub fn retry_with(
+        &mut self,
+        id: &Id,
+        steps: &DropSteps,
+        payload: Payload,
+        author: &str,
+        now: Timestamp,
+    ) -> Retried {
+        let row = self.row(id).filter(|row| row.job.status.after(Event::Retry).is_some());
+        if let Some(name) = row.and_then(|row| row.signal_against(&payload, steps)) {
+            return Retried::Signalled(name);
+        }
+        let retried = self.retry(id, steps, author, now);
+        if matches!(retried, Retried::From(_)) {
+            self.edit(id, Edit { payload: Some(payload), ..Edit::default() }, author, now);
+        }
+        retried
     }
 
     /// Retries each job in `jobs` whose status is still in `from`.
@@ -35,14 +57,27 @@ impl Table {
                 result.key_taken += 1;
                 continue;
             }
+            if self.would_waive(*job) {
+                result.parent_failed += 1;
+                continue;
+            }
             match self.retry_one(*job, steps, author, now) {
                 Retried::From(_) => result.moved += 1,
                 Retried::KeyTaken(_) => result.key_taken += 1,
                 Retried::NoStep(_) | Retried::HiddenBy(_) => result.no_step += 1,
-                Retried::Forbidden(_) | Retried::NotFound => result.gone += 1,
+                Retried::Forbidden(_) | Retried::Signalled(_) | Retried::NotFound => result.gone += 1,
             }
         }
         result
+    }
+
+    /// Returns whether `job` has finished, and a retry would run it without a parent that it still needs.
+    fn would_waive(&self, job: JobRef) -> bool {
+        let is_waived = |(parent, entry): (JobRef, &Entry)| {
+            let state = entry.state.after_retry(self.rows.get(&parent).map(|row| row.job.status), entry.any_end);
+            state != entry.state && state == DependencyState::Waived
+        };
+        self.rows[&job].job.status.is_terminal() && self.dependencies.parents_of(job).any(is_waived)
     }
 
     /// Returns whether `job` has finished, and a newer job with its key has taken its place.
@@ -75,6 +110,7 @@ impl Table {
             row.steps.truncate(kept);
             if *steps == DropSteps::All {
                 row.has_steps = false;
+                row.delete_signals(author, now);
             }
             row.history.changed("retried", retry_detail(status, steps), author, now);
             let job = &mut row.job;

@@ -1,8 +1,12 @@
 //! Sends signals.
 
-use jobq_queue::policy::key::{inherited_signals, is_signal_ambiguous};
+use jobq_queue::model::manual_change::dropped_signals_detail;
+use jobq_queue::policy::key::{inherited_signals, inherits_signals, is_signal_ambiguous};
+use jobq_queue::policy::rerun;
 use jobq_queue::policy::wait::Inbox;
-use jobq_queue::{Delivery, Id, Job, JobRef, Recipient, Signal, SignalRecord, Status, Timestamp, WaitKind};
+use jobq_queue::{
+    Delivery, DropSteps, Id, Job, JobRef, Payload, Recipient, Signal, SignalRecord, Status, Timestamp, WaitKind,
+};
 
 use crate::history::{Row, Step};
 use crate::table::Table;
@@ -33,6 +37,7 @@ impl Table {
             status: row.job.status,
             count: row.signals.len(),
             has_name: row.signals.contains_key(name),
+            has_value: row.signals.get(name).is_some_and(|(_, first)| signal.has_value(first)),
             is_closed: wait.is_some_and(|step| {
                 step.value.is_some() || step.record.deadline.is_some_and(|deadline| deadline <= now)
             }),
@@ -70,6 +75,10 @@ impl Table {
         let Some(key) = &row.job.key else { return };
         // An older job with the key means that the finished job was only its successor.
         let Some(next) = self.indexes.of_key(&row.job.job_type, key).filter(|next| *next > holder) else { return };
+        let heir = &self.rows[&next].job;
+        if !inherits_signals(&row.job.payload, &heir.payload, heir.enqueued_by.as_ref() == Some(&row.job.id)) {
+            return;
+        }
         let unread = row.signals.keys().filter(|name| !row.has_read_signal(name)).cloned().collect();
         let received: Vec<String> = self.rows[&next].signals.keys().cloned().collect();
         for name in inherited_signals(unread, &received) {
@@ -80,6 +89,23 @@ impl Table {
 }
 
 impl Row {
+    /// Returns the signal that keeps the job from getting `payload`, once the steps `dropped` have been deleted.
+    pub(crate) fn signal_against(&self, payload: &Payload, dropped: &DropSteps) -> Option<String> {
+        if payload.is_same(&self.job.payload) {
+            return None;
+        }
+        let records: Vec<_> = self.steps.iter().map(|step| step.record.clone()).collect();
+        rerun::first_replayed_signal(&records, &Vec::from_iter(self.signals.keys().cloned()), dropped)
+    }
+
+    /// Deletes the job's signals, and lists them among its changes.
+    pub(crate) fn delete_signals(&mut self, author: &str, now: Timestamp) {
+        let names: Vec<String> = std::mem::take(&mut self.signals).into_keys().collect();
+        if !names.is_empty() {
+            self.history.changed("edited", dropped_signals_detail(names), author, now);
+        }
+    }
+
     fn has_read_signal(&self, name: &str) -> bool {
         self.step(name).is_some_and(|step| step.record.wait == Some(WaitKind::Signal) && step.value.is_some())
     }

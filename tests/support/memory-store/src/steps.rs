@@ -41,8 +41,12 @@ impl Row {
         self.has_steps = true;
         if let Some(known) = self.step_mut(&step.record.name) {
             step.record.position = known.record.position;
+            step.record.begun_after = known.record.begun_after;
             *known = step;
         } else {
+            if !step.record.is_patch() {
+                step.record.begun_after = Some(self.next_turn() - 1);
+            }
             self.steps.push(step);
             self.steps.sort_by_key(|step| step.record.position);
         }
@@ -81,13 +85,22 @@ impl Step {
             size: None,
             position,
             turn: None,
+            begun_after: None,
             error: None,
             is_caught: false,
             failures: 0,
             wait: None,
             deadline: None,
         };
-        Self { record, value: None, details: None, awaited: None, aliases: BTreeMap::new(), created: BTreeSet::new() }
+        Self {
+            record,
+            value: None,
+            details: None,
+            tmp_files: None,
+            awaited: None,
+            aliases: BTreeMap::new(),
+            created: BTreeSet::new(),
+        }
     }
 
     pub(crate) fn finish(&mut self, value: Vec<u8>, turn: u32, now: Timestamp) {
@@ -110,7 +123,12 @@ impl Step {
     }
 
     fn stored(&self) -> StoredStep {
-        StoredStep { record: self.record.clone(), value: self.value.clone(), details: self.details.clone() }
+        StoredStep {
+            record: self.record.clone(),
+            value: self.value.clone(),
+            details: self.details.clone(),
+            tmp_files: self.tmp_files.clone(),
+        }
     }
 }
 
@@ -163,13 +181,6 @@ impl Table {
         StepWrite::Done
     }
 
-    /// Deletes the markers with these names.
-    pub fn drop_patches(&mut self, lease: &Lease, markers: &[String]) -> StepWrite {
-        let Some(row) = self.held(lease) else { return StepWrite::LeaseLost };
-        row.steps.retain(|step| !(step.record.is_patch() && markers.contains(&step.record.name)));
-        StepWrite::Done
-    }
-
     /// Returns the job that each alias of `job` stands for.
     pub fn holders_of_aliases(&self, job: JobRef) -> HashMap<Id, Id> {
         let aliases = self.rows.get(&job).into_iter().flat_map(|row| &row.steps).flat_map(|step| &step.aliases);
@@ -212,7 +223,7 @@ impl Table {
     ///
     /// Returns [`StoreError::Refused`] if a follow-up is refused, and leaves the table unchanged.
     pub fn finish_step(&mut self, finish: StepFinish, now: Timestamp) -> Result<StepWrite, StoreError> {
-        let StepFinish { lease, name, value, mut follow_ups, holders } = finish;
+        let StepFinish { lease, name, value, tmp_files, mut follow_ups, holders } = finish;
         let mut aliases = BTreeMap::new();
         let mut created = BTreeSet::new();
         let Some(row) = self.held(&lease) else { return Ok(StepWrite::LeaseLost) };
@@ -238,6 +249,7 @@ impl Table {
             written = StepWrite::Done;
             if step.record.is_open() {
                 step.finish(value, turn, now);
+                step.tmp_files = tmp_files;
                 step.aliases = aliases;
                 step.created = created;
             }

@@ -276,15 +276,6 @@ impl Executor for MemoryStore {
         self.write_for(context, |state, now| state.table.store_patch(marker, now))
     }
 
-    async fn drop_patches(
-        &self,
-        context: &WriteContext,
-        lease: Lease,
-        markers: Vec<String>,
-    ) -> Result<StepWrite, StoreError> {
-        self.write_for(context, |state, _| state.table.drop_patches(&lease, &markers))
-    }
-
     async fn aliases(&self, job: JobRef) -> Result<HashMap<Id, Id>, StoreError> {
         self.with_state(|state, _| state.table.holders_of_aliases(job))
     }
@@ -370,6 +361,10 @@ impl Inspector for MemoryStore {
 
     async fn resolve_end(&self, end: &Id) -> Result<Resolved, StoreError> {
         self.with_state(|state, _| state.table.resolve_end(end))
+    }
+
+    async fn alias(&self, id: &Id) -> Result<Option<Id>, StoreError> {
+        self.with_state(|state, _| state.table.alias(id))
     }
 
     async fn find(&self, id: &Id) -> Result<Option<Job>, StoreError> {
@@ -525,14 +520,7 @@ impl Admin for MemoryStore {
         steps: DropSteps,
         payload: Payload,
     ) -> Result<Retried, StoreError> {
-        let edit = Edit { payload: Some(payload), ..Edit::default() };
-        self.write_for(context, |state, now| {
-            let retried = state.table.retry(id, &steps, &context.author, now);
-            if matches!(retried, Retried::From(_)) {
-                state.table.edit(id, edit, &context.author, now);
-            }
-            retried
-        })
+        self.write_for(context, |state, now| state.table.retry_with(id, &steps, payload, &context.author, now))
     }
 
     async fn edit(&self, context: &WriteContext, id: &Id, edit: Edit) -> Result<Edited, StoreError> {

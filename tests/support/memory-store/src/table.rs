@@ -24,6 +24,8 @@ pub struct Table {
     pub(crate) rows: BTreeMap<JobRef, Row>,
     pub(crate) indexes: Indexes,
     pub(crate) dependencies: Dependencies,
+    /// The job that each id of a follow-up that wasn't inserted stands for.
+    pub(crate) aliases: BTreeMap<Id, JobRef>,
     /// The number of jobs ever added. A row number is never reused.
     pub(crate) inserted: i64,
     pub(crate) schedules: BTreeMap<String, Schedule>,
@@ -158,7 +160,8 @@ impl Table {
             if row.job.started_at.is_some() {
                 self.mark_parents_acted_on(job);
             }
-            self.dependencies.delete(job);
+            self.aliases.retain(|_, holder| *holder != job);
+            self.dependencies.delete(job, row.job.status == Status::Completed);
         }
     }
 }

@@ -130,6 +130,19 @@ func FuelLimit() witTypes.Option[uint64] {
 
 }
 
+//go:wasmimport jobq:handler/context@0.1.1 withhold-result
+func wasm_import_withhold_result(arg0 uintptr, arg1 uint32)
+
+func WithholdResult(reason string) {
+	pinner := &runtime.Pinner{}
+	defer pinner.Unpin()
+
+	utf8 := unsafe.Pointer(unsafe.StringData(reason))
+	pinner.Pin(utf8)
+	wasm_import_withhold_result(uintptr(utf8), uint32(len(reason)))
+
+}
+
 //go:wasmimport jobq:handler/context@0.1.1 returned
 func wasm_import_returned(arg0 uintptr, arg1 uint32)
 

@@ -627,6 +627,39 @@ func Patched(id string, parent witTypes.Option[string]) bool {
 
 }
 
+//go:wasmimport jobq:handler/workflow@0.1.1 retire-patch
+func wasm_import_retire_patch(arg0 uintptr, arg1 uint32, arg2 int32, arg3 uintptr, arg4 uint32)
+
+func RetirePatch(id string, parent witTypes.Option[string]) {
+	pinner := &runtime.Pinner{}
+	defer pinner.Unpin()
+
+	utf8 := unsafe.Pointer(unsafe.StringData(id))
+	pinner.Pin(utf8)
+	var option int32
+	var option1 uintptr
+	var option2 uint32
+	switch parent.Tag() {
+	case witTypes.OptionNone:
+
+		option = int32(0)
+		option1 = 0
+		option2 = 0
+	case witTypes.OptionSome:
+		payload := parent.Some()
+		utf80 := unsafe.Pointer(unsafe.StringData(payload))
+		pinner.Pin(utf80)
+
+		option = int32(1)
+		option1 = uintptr(utf80)
+		option2 = uint32(len(payload))
+	default:
+		panic("unreachable")
+	}
+	wasm_import_retire_patch(uintptr(utf8), uint32(len(id)), option, option1, option2)
+
+}
+
 //go:wasmimport jobq:handler/workflow@0.1.1 abort
 func wasm_import_abort(arg0 uintptr, arg1 uint32)
 

@@ -12,6 +12,7 @@ use jobq_daemon::api::format::when;
 use jobq_daemon::api::schedules;
 use jobq_daemon::preflight::{HELP_WITH_PLUGIN, Unserved, missing_directories, unserved, unused_plugins};
 use jobq_hosting::SecretKeys;
+use jobq_hosting::misfits;
 use jobq_queue::{OpenMode, ScheduleSpec, Timestamp};
 use jobq_sandbox::plugins::{Cache, LoadFileError, PluginTypes, Source, Version, load_file, pin_refusal};
 use jobq_sandbox::table_of;
@@ -377,6 +378,14 @@ fn check_fit(name: &str, settings: &Settings, plugin: &Plugin, written: &Written
         }
         let message = format!("type `{name}` has `reuse`, but its plugin {reason}");
         findings.problems.push(written.problem(&["jobs", name, "reuse"], message, "has no effect", help));
+    }
+
+    for schedule in settings.worker.schedules.iter().flatten().filter(|schedule| schedule.job_type == name) {
+        if let Some(message) = misfits::of_schedule(plugin, schedule) {
+            let path = ["schedules", &schedule.name, "payload"];
+            let help = "`jobq plugin inspect` shows the function's parameters";
+            findings.problems.push(written.problem(&path, message, "doesn't fit", help));
+        }
     }
 
     if let Some(warning) = plugin.warning() {

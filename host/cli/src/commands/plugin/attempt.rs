@@ -247,7 +247,7 @@ impl Setup<'_> {
         progress: Option<(u8, String)>,
         follow_ups: Vec<RequestedJob>,
     ) -> Attempt {
-        let AttemptReport { outcome, duration, computed, fuel, peak_memory, warm } = report;
+        let AttemptReport { outcome, duration, computed, fuel, peak_memory, warm, may_have_acted: _ } = report;
         let computed = computed.unwrap_or_default();
         let was_stopped = outcome == GuestOutcome::Stopped;
         let fatal = outcome.is_fatal();

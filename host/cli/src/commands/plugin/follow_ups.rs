@@ -193,11 +193,11 @@ impl Steps for Collector {
         Ok(state)
     }
 
-    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
+    async fn finish(&self, name: &str, value: Vec<u8>, tmp_files: Option<String>) -> Result<(), StepError> {
         let jobs = self.uncommitted.lock().of_step(name)?;
         self.crash_at(Crash::AfterEffect(name.to_owned())).await;
 
-        self.job.steps.finish(name, value).await?;
+        self.job.steps.finish(name, value, tmp_files).await?;
         self.job.children.lock().extend(jobs.iter().map(|job| job.id.clone()));
         self.save()?;
         self.uncommitted.lock().finished(name, &jobs);
@@ -238,7 +238,7 @@ impl Steps for Collector {
         for (index, Wait { name, condition }) in waits.iter().enumerate() {
             if let Some(outcome) = self.outcome(name, condition)? {
                 let value = outcome.to_value();
-                self.finish(name, value.clone()).await?;
+                self.finish(name, value.clone(), None).await?;
                 return Ok(Waited::Done((index, value)));
             }
         }
@@ -265,11 +265,6 @@ impl Steps for Collector {
         self.save()?;
         self.crash_at(Crash::AfterFinish(marker.to_owned())).await;
         Ok(())
-    }
-
-    async fn drop_patches(&self, markers: Vec<String>) -> Result<(), StepError> {
-        self.job.steps.drop_patches(markers).await?;
-        self.save()
     }
 
     fn skips_sleeps(&self) -> bool {

@@ -65,6 +65,9 @@ struct Step {
     /// When a sleep ends, in milliseconds since the Unix epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     wake_up_ms: Option<u64>,
+    /// What the step has changed in `/tmp`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    tmp_files: Option<String>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -92,9 +95,10 @@ mod hexadecimal {
 
 impl From<MemoryStep> for Step {
     fn from(
-        MemoryStep { name, parent, is_wait, begun, failures, value, failure, turn, wake_up_ms }: MemoryStep,
+        MemoryStep { name, parent, is_wait, begun, failures, value, failure, turn, wake_up_ms, tmp_files }: MemoryStep,
     ) -> Self {
-        let mut step = Self { name, parent, is_wait, begun, failures, failure, turn, wake_up_ms, ..Self::default() };
+        let mut step =
+            Self { name, parent, is_wait, begun, failures, failure, turn, wake_up_ms, tmp_files, ..Self::default() };
         if let Some(value) = value {
             step.store(value);
         }
@@ -114,6 +118,7 @@ impl From<&Step> for MemoryStep {
             failure: step.failure.clone(),
             turn: step.turn,
             wake_up_ms: step.wake_up_ms,
+            tmp_files: step.tmp_files.clone(),
         }
     }
 }
@@ -218,7 +223,7 @@ mod tests {
         let job = resume(&path, LocalJob::new(&payload, 1)).unwrap();
         for (number, value) in values.iter().enumerate() {
             job.steps.begin(&number.to_string(), None).await.unwrap();
-            job.steps.finish(&number.to_string(), value.to_vec()).await.unwrap();
+            job.steps.finish(&number.to_string(), value.to_vec(), None).await.unwrap();
         }
         save(&job).unwrap();
         let again = resume(&path, LocalJob::new(&payload, 1)).unwrap();

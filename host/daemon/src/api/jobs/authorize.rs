@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use jobq_config::Settings;
-use jobq_queue::{Inspector, NewJob, StoreError, TenantName};
+use jobq_queue::{Id, Inspector, Job, NewJob, StoreError, TenantName};
 use jobq_worker::authorization::{Caller, Denial, Facts, Parent, authorize};
 use thiserror::Error;
 
@@ -28,26 +28,28 @@ pub(crate) fn owners<'t>(types: impl IntoIterator<Item = &'t str>, settings: &Se
     names.into_iter().collect()
 }
 
-/// Checks that `caller` may create all of `jobs`. A job may name an earlier one as its parent.
+/// Checks that `caller` may create all of `jobs`. A job may name an earlier one as its parent. A parent that is named
+/// by an alias gets its own id.
 ///
 /// # Errors
 ///
 /// Fails at the first job that is denied, or if the store fails.
 pub(crate) async fn authorize_all(
     caller: &Caller,
-    jobs: &[NewJob],
+    jobs: &mut [NewJob],
     store: &dyn Inspector,
     settings: &Settings,
 ) -> Result<(), AuthorizeError> {
     let mut facts = Facts::default();
-    for (index, job) in jobs.iter().enumerate() {
-        for dependency in &job.after {
-            let id = &dependency.parent;
+    for (index, job) in jobs.iter_mut().enumerate() {
+        for dependency in &mut job.after {
+            let id = &mut dependency.parent;
             if facts.parents.contains_key(id) {
                 continue;
             }
             // One missing parent is enough to refuse the job. Stopping here keeps a list of made-up ids cheap.
-            let Some(parent) = store.find(id).await? else { break };
+            let Some(parent) = find_parent(store, id).await? else { break };
+            id.clone_from(&parent.id);
             facts.parents.insert(id.clone(), parent.into());
         }
         authorize(caller, job, &facts, &settings.worker.job_types)
@@ -56,6 +58,14 @@ pub(crate) async fn authorize_all(
         facts.parents.insert(job.id.clone(), Parent::Sibling);
     }
     Ok(())
+}
+
+async fn find_parent(store: &dyn Inspector, id: &Id) -> Result<Option<Job>, StoreError> {
+    if let Some(parent) = store.find(id).await? {
+        return Ok(Some(parent));
+    }
+    let Some(holder) = store.alias(id).await? else { return Ok(None) };
+    store.find(&holder).await
 }
 
 impl From<Denial> for Failure {

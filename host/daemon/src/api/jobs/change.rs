@@ -11,6 +11,7 @@ use serde::Serialize;
 
 use super::counts::{Batch, CancelledJobs, ChangedJobs, DeletedJobs, RetriedJobs};
 use super::lookup::no_such_job;
+use super::signal::signalled;
 use crate::api::format::cell::cell;
 use crate::api::{Code, Failure, RequestError};
 
@@ -61,8 +62,8 @@ pub const RETRY: OperationWords = OperationWords {
     from: &[Status::Failed, Status::Dead, Status::Cancelled],
     default: &[Status::Dead],
     others: &[Status::Failed, Status::Cancelled],
-    counts: |Batch { changed, key_taken, no_step, gone, left, .. }| {
-        ChangedJobs::Retried(RetriedJobs { retried: changed, key_taken, no_step, changed_meanwhile: gone, left })
+    counts: |Batch { changed: retried, key_taken, no_step, parent_failed, gone, left, .. }| {
+        ChangedJobs::Retried(RetriedJobs { retried, key_taken, no_step, parent_failed, changed_meanwhile: gone, left })
     },
 };
 
@@ -276,6 +277,7 @@ fn previous_status(retried: Retried, id: &Id, steps: &DropSteps, may_read: bool)
             Err(Failure::new(Code::Conflict, message).hint(hint).into())
         }
         Retried::NoStep(names) => Err(no_such_step(id, steps, &names).into()),
+        Retried::Signalled(name) => Err(signalled(id, may_read.then_some(&name)).into()),
         Retried::HiddenBy(earlier) => Err(hidden_step(id, &earlier, may_read).into()),
     }
 }
@@ -354,11 +356,14 @@ pub struct ChangedJob {
     pub status: Option<&'static str>,
     /// Why it wasn't changed.
     pub error: Option<String>,
+    /// Says that a retry runs the job without a parent, or keeps a failed step. Only present if it does.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub note: Option<String>,
 }
 
 impl ChangedJob {
     pub(crate) fn new(id: &Id, was: Status, now: &'static str) -> Self {
-        Self { id: id.as_str().to_owned(), was: Some(was.as_str()), status: Some(now), error: None }
+        Self { id: id.as_str().to_owned(), was: Some(was.as_str()), status: Some(now), error: None, note: None }
     }
 }
 

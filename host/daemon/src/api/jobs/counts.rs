@@ -17,6 +17,8 @@ pub struct Batch {
     pub key_taken: usize,
     /// Jobs that don't have the given step, or might not reach it.
     pub no_step: usize,
+    /// Jobs whose parent has ended without completing.
+    pub parent_failed: usize,
     /// Jobs that cannot be deleted.
     pub kept: usize,
     /// The reasons why the `kept` jobs can't be deleted.
@@ -32,6 +34,7 @@ impl Batch {
         self.gone += other.gone;
         self.key_taken += other.key_taken;
         self.no_step += other.no_step;
+        self.parent_failed += other.parent_failed;
         self.kept += other.kept;
         self.obstacles.extend(other.obstacles);
     }
@@ -39,16 +42,18 @@ impl Batch {
 
 impl From<BulkResult> for Batch {
     fn from(result: BulkResult) -> Self {
-        let BulkResult { moved, gone, key_taken, no_step } = result;
-        Self { changed: moved, gone, key_taken, no_step, ..Self::default() }
+        let BulkResult { moved, gone, key_taken, no_step, parent_failed } = result;
+        Self { changed: moved, gone, key_taken, no_step, parent_failed, ..Self::default() }
     }
 }
 
 impl From<ChangedJobs> for Batch {
     fn from(counts: ChangedJobs) -> Self {
         match counts {
-            ChangedJobs::Retried(RetriedJobs { retried, key_taken, no_step, changed_meanwhile, .. }) => {
-                Self { changed: retried, gone: changed_meanwhile, key_taken, no_step, ..Self::default() }
+            ChangedJobs::Retried(RetriedJobs {
+                retried, key_taken, no_step, parent_failed, changed_meanwhile, ..
+            }) => {
+                Self { changed: retried, gone: changed_meanwhile, key_taken, no_step, parent_failed, ..Self::default() }
             }
             ChangedJobs::Cancelled(CancelledJobs { cancelled, changed_meanwhile, .. }) => {
                 Self { changed: cancelled, gone: changed_meanwhile, ..Self::default() }
@@ -88,6 +93,8 @@ pub struct RetriedJobs {
     pub key_taken: usize,
     /// The number of jobs skipped because they don't have the given step, or might not reach it.
     pub no_step: usize,
+    /// The number of jobs skipped because a parent that they need is dead, cancelled or deleted.
+    pub parent_failed: usize,
     /// The number of jobs skipped because they changed after they were selected.
     pub changed_meanwhile: usize,
     /// The jobs that match the filter, but weren't selected. Only present if there are any.

@@ -10,6 +10,7 @@ use serde_json::value::RawValue;
 
 use super::lookup::no_such_job;
 use super::new_job::{deserialize_some, due, timeout, usage};
+use super::signal::signalled;
 use super::waits::Suspension;
 use crate::api::{Code, Failure, RequestError};
 
@@ -25,7 +26,8 @@ pub struct EditFields {
     pub r#in: Option<String>,
     /// Jobs with a higher priority are claimed first.
     pub priority: Option<Priority>,
-    /// Any JSON value. Finished steps keep their results.
+    /// Any JSON value. Finished steps keep their results. A different payload deletes the job's signals, and is refused
+    /// once the handler has received one.
     #[serde(default, deserialize_with = "deserialize_some", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "serde_json::Value")]
     pub payload: Option<Box<RawValue>>,
@@ -69,6 +71,7 @@ impl EditFields {
         match store.edit(context, id, edit).await? {
             Edited::Done => Ok(()),
             Edited::NotFound => Err(no_such_job(id).into()),
+            Edited::Signalled(name) => Err(signalled(id, Some(&name)).into()),
             Edited::Forbidden(status) => {
                 let failure = Failure::new(Code::Conflict, format!("job {id} is {status} and cannot be edited"));
                 Err(failure.hint("only pending and failed jobs can be edited").into())

@@ -1,4 +1,4 @@
-//! Finds jobs by what users type: an id, or an unambiguous abbreviation of a UUID.
+//! Finds jobs by what users type: an id, an alias, or an unambiguous abbreviation of a UUID.
 
 use jobq_queue::{Id, Inspector, Resolved};
 
@@ -12,6 +12,11 @@ const SHORT_ID: usize = 8;
 /// lowercase, but uppercase is accepted because some programs display them that way.
 pub async fn job_id(store: &dyn Inspector, typed: &Id) -> Result<Id, RequestError> {
     let mut resolved = store.resolve(typed).await?;
+    if resolved == Resolved::NotFound
+        && let Some(holder) = store.alias(typed).await?
+    {
+        return Ok(holder);
+    }
     if resolved == Resolved::NotFound
         && let Ok(lower) = Id::parse(&typed.as_str().to_ascii_lowercase())
         && lower != *typed

@@ -1,10 +1,36 @@
-//! Explains what a manual retry does with a job's steps.
+//! Explains what a manual retry does with a job's steps and parents.
 
 use jobq_queue::policy::rerun::{reopened, starting_point};
-use jobq_queue::{SignalRecord, StepRecord};
+use jobq_queue::{DependencyState, DropSteps, Id, Inspector, Relative, SignalRecord, StepRecord, StoreError};
 
 use super::waits::has_timed_out;
 use crate::api::format::cell::cell;
+
+/// Returns what the user should know about the retry of job `id`, which has dropped these `steps`. It names steps only if
+/// `may_read` is true, and other jobs only if `may_read_all` is.
+pub(crate) async fn note(
+    store: &dyn Inspector,
+    id: &Id,
+    steps: &DropSteps,
+    may_read: bool,
+    may_read_all: bool,
+) -> Result<Option<String>, StoreError> {
+    let mut notes = Vec::new();
+    let relatives = store.relatives(id).await?;
+    if relatives.lacks_parent {
+        let waived =
+            relatives.parents.iter().find(|parent| may_read_all && parent.dependency == DependencyState::Waived);
+        let parent = match waived {
+            Some(Relative { id, status, .. }) => format!("its parent {}, which is {status}", cell(id.as_str(), 255)),
+            None => "a parent that didn't complete".to_owned(),
+        };
+        notes.push(format!("it runs without {parent}"));
+    }
+    if may_read && *steps == DropSteps::None {
+        notes.extend(kept_failure(&id.to_string(), &store.steps(id).await?));
+    }
+    Ok(if notes.is_empty() { None } else { Some(notes.join(". ")) })
+}
 
 /// Returns a warning if a plain retry would keep a failure among the job's `steps`. `id` must be safe to print.
 pub(crate) fn kept_failure(id: &str, steps: &[StepRecord]) -> Option<String> {

@@ -34,6 +34,8 @@ pub struct ReplayedStep {
     value_base64: Option<String>,
     /// Its error; `null` unless it has failed, and a retry wouldn't run it again.
     failure: Option<ReplayedFailure>,
+    /// What it has changed in `/tmp`, in the sandbox's own format; `null` if nothing.
+    tmp_files: Option<String>,
 }
 
 /// The final error of a step.
@@ -60,6 +62,7 @@ impl ReplayedStep {
             begun: record.begun,
             failures: record.failures,
             turn: record.turn,
+            tmp_files: stored.tmp_files.clone(),
             ..MemoryStep::default()
         };
         match step_outcome(stored) {
@@ -79,6 +82,7 @@ impl ReplayedStep {
             turn: step.turn,
             value_base64: step.value.map(|value| STANDARD.encode(value)),
             failure: step.failure.map(failure),
+            tmp_files: step.tmp_files,
         }
     }
 }
@@ -98,6 +102,7 @@ impl TryFrom<ReplayedStep> for MemoryStep {
             failure: step.failure.map(failure),
             turn: step.turn,
             wake_up_ms: None,
+            tmp_files: step.tmp_files,
         })
     }
 }

@@ -150,7 +150,7 @@ pub struct JobResult {
     pub was: Option<JobStatus>,
     /// Why it wasn't changed; `null` if it was.
     pub refusal: Option<JobRefusal>,
-    /// Says that a retry won't run one of its failed steps again; otherwise `null`.
+    /// Says that a retry runs the job without a parent, or keeps a failed step; otherwise `null`.
     pub note: Option<String>,
 }
 

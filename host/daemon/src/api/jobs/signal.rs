@@ -35,7 +35,7 @@ pub struct SentSignal {
     pub id: String,
     /// The name of the signal.
     pub name: String,
-    /// Whether the job already had a signal of this name. If so, it keeps the earlier value.
+    /// Whether the job already had this signal, with the same value.
     pub duplicate: bool,
 }
 
@@ -73,6 +73,12 @@ fn explain(id: &Id, name: String, delivery: Delivery) -> Result<SentSignal, Refu
         Delivery::Delivered | Delivery::Duplicate => {
             Ok(SentSignal { id: id.to_string(), name, duplicate: delivery == Delivery::Duplicate })
         }
+        Delivery::Conflict => {
+            let name = cell(&name, Signal::MAX_NAME);
+            let message = format!("job {id} already has the signal `{name}`, with another value");
+            let hint = "the first value stays; give each event its own name, or cancel the job";
+            Err(Refusal { code: "conflicting_signal", failure: conflict(message).hint(hint) })
+        }
         Delivery::Finished(status) => {
             let message = format!("job {id} is {status} and cannot receive signals");
             let hint = match status {
@@ -99,6 +105,16 @@ fn explain(id: &Id, name: String, delivery: Delivery) -> Result<SentSignal, Refu
             Err(Refusal { code: "too_many_signals", failure: conflict(message).hint(hint) })
         }
     }
+}
+
+/// Explains that job `id` can't get another payload. `name` is the signal that it has received, if the client may know.
+pub(super) fn signalled(id: &Id, name: Option<&str>) -> Failure {
+    let signal =
+        name.map_or_else(|| "a signal".to_owned(), |name| format!("the signal `{}`", cell(name, Signal::MAX_NAME)));
+    let message =
+        format!("the payload of job {id} cannot change, because it has received {signal} for its current one");
+    let hint = "cancel it and enqueue a new job; over HTTP, a retry can take a payload with `fresh` or `from_step`";
+    Failure::new(Code::Conflict, message).hint(hint)
 }
 
 fn not_found(recipient: &Recipient) -> Failure {

@@ -38,11 +38,12 @@ use crate::server::response::IfReadable;
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct RetryOptions {
-    /// Delete the results of all steps, so that the job starts over.
+    /// Delete the results of all steps and the signals, so that the job starts over.
     fresh: bool,
     /// Delete the results of this step and of every step that began after it.
     from_step: Option<String>,
-    /// A new payload for the job: any JSON value.
+    /// A new payload for the job: any JSON value. A different payload deletes the job's signals, and is refused if a step
+    /// that stays has received one.
     #[serde(deserialize_with = "deserialize_some")]
     #[schemars(with = "serde_json::Value")]
     payload: Option<Box<RawValue>>,
@@ -118,9 +119,10 @@ pub(crate) async fn retry(
     let bytes = payload.as_ref().map_or(0, |payload| payload.as_str().len());
     let context = author.to_add(&app, &client, &Addition::to_job(&*app.reads, &id, bytes).await?).await?;
     let _room = readmit_one(&app, &client, &id).await?;
-    let was = change::retry(&app.queue(context), &id, steps, payload, client.may_read()).await?;
+    let was = change::retry(&app.queue(context), &id, steps.clone(), payload, client.may_read()).await?;
     app.dead.forget();
-    Ok(Json(ChangedJob::new(&id, was, RETRY.now)))
+    let note = recovery::note(&*app.reads, &id, &steps, client.may_read(), client.may_read_all()).await?;
+    Ok(Json(ChangedJob { note, ..ChangedJob::new(&id, was, RETRY.now) }))
 }
 
 fn dropped_steps(is_fresh: bool, from_step: Option<&str>) -> Result<DropSteps, Problem> {
@@ -287,7 +289,7 @@ impl ChangeRequest<'_> {
                 Ok(id) => match outcomes.next().ok_or(StoreError::Closed)? {
                     Err(error) => refused(id.to_string(), Problem::from(error).into_refusal()?),
                     Ok(was) => {
-                        let note = self.kept_failure(&id).await?;
+                        let note = self.note(&id).await?;
                         JobResult { id: id.to_string(), was: Some(JobStatus(was)), refusal: None, note }
                     }
                 },
@@ -319,12 +321,9 @@ impl ChangeRequest<'_> {
         Ok(change.each(&app.queue(context), ids, client.may_read()).await?)
     }
 
-    /// Returns a warning if a plain retry won't run one of the job's failed steps again.
-    async fn kept_failure(&self, id: &Id) -> Result<Option<String>, StoreError> {
-        if !matches!(self.change, Change::Retry(DropSteps::None)) || !self.client.may_read() {
-            return Ok(None);
-        }
-        Ok(recovery::kept_failure(&id.to_string(), &self.app.reads.steps(id).await?))
+    async fn note(&self, id: &Id) -> Result<Option<String>, StoreError> {
+        let Change::Retry(steps) = &self.change else { return Ok(None) };
+        recovery::note(&*self.app.reads, id, steps, self.client.may_read(), self.client.may_read_all()).await
     }
 }
 

@@ -27,6 +27,7 @@ pub(super) mod usage;
 pub(crate) mod watch;
 pub(crate) mod work;
 pub(crate) mod work_batch;
+pub(super) mod work_history;
 pub(crate) mod work_lease;
 pub(crate) mod work_steps;
 pub(crate) mod work_waits;

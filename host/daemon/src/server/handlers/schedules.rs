@@ -1,6 +1,7 @@
 //! `/v1/schedules`: recurring jobs.
 
 use jobq_config::Settings;
+use jobq_hosting::misfits;
 use jobq_queue::ScheduleSpec;
 use std::sync::Arc;
 
@@ -74,6 +75,7 @@ pub(crate) async fn put(
     let spec = spec(&name, &fields, &client, &settings)?;
     let context = author.to_add(&app, &client, &Addition::of_schedule(&spec)).await?;
     require_handler(&app, &spec).await?;
+    require_fit(&app, &client, &spec).await?;
 
     if is_dry_run {
         let schedule = Schedule {
@@ -114,6 +116,18 @@ pub(super) async fn require_handler(app: &App, spec: &ScheduleSpec) -> Result<()
         return Ok(());
     }
     Err(Problem::not_found(format!("`{job_type}` has no handler")).hint("check its name, or deploy it first"))
+}
+
+/// Fails if the schedule's type has a typed export that its payload doesn't fit.
+async fn require_fit(app: &App, client: &Client, spec: &ScheduleSpec) -> Result<(), Problem> {
+    let (Some(host), Ok(job_type)) = (&app.host, JobType::parse(&spec.job_type)) else { return Ok(()) };
+    let plugin = match host.plugins.current(&spec.job_type) {
+        Some(version) => Some(version.plugin().clone()),
+        None => app.deployer(client).deployed_component(&job_type).await?,
+    };
+    plugin
+        .and_then(|plugin| misfits::of_schedule(&plugin, spec))
+        .map_or(Ok(()), |problem| Err(Problem::bad_request(problem)))
 }
 
 /// Deletes a schedule. The jobs that it has enqueued are kept.

@@ -433,13 +433,13 @@ pub(crate) async fn progress(
 pub(crate) struct CompleteBody {
     /// The `lease` of the claimed job.
     lease: WorkLease,
-    /// Any JSON value, stored byte for byte, up to the type's `max_result` limit. Defaults to `null`.
+    /// Any JSON value, stored byte for byte. It is withheld if it exceeds the type's `max_result`. Defaults to `null`.
     #[serde(default, deserialize_with = "deserialize_some")]
     #[schemars(with = "serde_json::Value")]
     result: Option<Box<RawValue>>,
-    /// The name of a secret that the result contains. Send it instead of `result`. The job completes without a result.
+    /// Why the worker doesn't send the result, such as `it contains the secret KEY`. The job completes without one.
     #[serde(default)]
-    withheld_secret: Option<String>,
+    withheld: Option<String>,
     /// Jobs to enqueue in the same transaction. Also requires the `enqueue` role.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<JobFields>")]
@@ -470,7 +470,7 @@ pub(crate) async fn complete(
     State(app): State<Arc<App>>,
     client: Client,
     author: Author,
-    JsonBody(CompleteBody { lease, result, withheld_secret, enqueue, reached }): JsonBody<CompleteBody>,
+    JsonBody(CompleteBody { lease, result, withheld, enqueue, reached }): JsonBody<CompleteBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let result = json_text(result);
@@ -478,11 +478,7 @@ pub(crate) async fn complete(
     to_response(
         app.host()?
             .external
-            .report(
-                &author.to_change(),
-                &lease,
-                Report::Completed { result, withheld_secret, follow_ups: jobs, reached },
-            )
+            .report(&author.to_change(), &lease, Report::Completed { result, withheld, follow_ups: jobs, reached })
             .await?,
     )
 }
@@ -584,14 +580,29 @@ pub(crate) async fn snooze(
     )
 }
 
+/// A report that a worker's shutdown has interrupted an attempt.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "WorkInterruption")]
+pub(crate) struct RequeueBody {
+    /// The `lease` of the claimed job.
+    lease: WorkLease,
+}
+
+/// Hands back a job whose handler hasn't ended.
+pub(crate) async fn requeue(
+    State(app): State<Arc<App>>,
+    client: Client,
+    author: Author,
+    JsonBody(RequeueBody { lease }): JsonBody<RequeueBody>,
+) -> Result<NoContent, Problem> {
+    let lease = lease.authorize(&app, &client).await?;
+    to_response(app.host()?.external.report(&author.to_change(), &lease, Report::Interrupted).await?)
+}
+
 pub(super) fn to_response(reported: Reported) -> Result<NoContent, Problem> {
     match reported {
         Reported::Recorded => Ok(NoContent),
-        Reported::TooLarge { limit } => {
-            let detail = format!("the result is larger than the {limit} bytes that its type's `max_result` allows");
-            let problem = Problem::too_large(detail);
-            Err(problem.hint("the attempt is still running: complete it with a smaller result, or fail it"))
-        }
         Reported::Refused(error) => Err(step_refused(error)),
         Reported::LeaseEnded(reason) => Err(lease_lost(reason)),
     }

@@ -34,13 +34,13 @@ pub(crate) struct WorkResults {
 struct Completion {
     /// The `lease` of the claimed job.
     lease: WorkLease,
-    /// Any JSON value, stored byte for byte, up to the type's `max_result` limit. Defaults to `null`.
+    /// Any JSON value, stored byte for byte. It is withheld if it exceeds the type's `max_result`. Defaults to `null`.
     #[serde(default, deserialize_with = "deserialize_some")]
     #[schemars(with = "serde_json::Value")]
     result: Option<Box<RawValue>>,
-    /// The name of a secret that the result contains. Send it instead of `result`. The job completes without a result.
+    /// Why the worker doesn't send the result, such as `it contains the secret KEY`. The job completes without one.
     #[serde(default)]
-    withheld_secret: Option<String>,
+    withheld: Option<String>,
     /// The names of all steps and waits that the handler has reached in this attempt.
     #[serde(default)]
     reached: Vec<String>,
@@ -66,16 +66,16 @@ pub(crate) async fn complete(
         return Err(Problem::bad_request(detail));
     }
     let (leases, results): (Vec<_>, Vec<_>) =
-        completions.into_iter().map(|it| (it.lease, (it.result, it.withheld_secret, it.reached))).unzip();
+        completions.into_iter().map(|it| (it.lease, (it.result, it.withheld, it.reached))).unzip();
     let leases = WorkLease::authorize_each(leases, &app, &client).await?;
 
     let mut errors = Vec::with_capacity(leases.len());
     let mut reports = Vec::with_capacity(leases.len());
-    for (lease, (result, withheld_secret, reached)) in leases.into_iter().zip(results) {
+    for (lease, (result, withheld, reached)) in leases.into_iter().zip(results) {
         match lease {
             Ok(lease) => {
                 let result = json_text(result);
-                reports.push((lease, Report::Completed { result, withheld_secret, follow_ups: Vec::new(), reached }));
+                reports.push((lease, Report::Completed { result, withheld, follow_ups: Vec::new(), reached }));
                 errors.push(None);
             }
             Err(_) => errors.push(Some(WorkLease::not_allowed())),

@@ -7,7 +7,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::response::NoContent;
 use jobq_config::Settings;
-use jobq_sandbox::{Begin, StepFailure, StepLimits, StepRetry, StepState};
+use jobq_sandbox::{Begin, Change, StepFailure, StepLimits, StepRetry, StepState};
 use jobq_worker::{LeaseEndReason, StepRequestError, WorkerState};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -77,7 +77,7 @@ impl From<StepState> for Begun {
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "WorkStepFailure")]
-struct Failure {
+pub(super) struct Failure {
     /// The class or kind of the error, such as `TypeError`. It is cut to 128 bytes. Defaults to an empty string.
     #[serde(default)]
     name: String,
@@ -221,6 +221,9 @@ pub(crate) struct PatchBody {
     id: String,
     /// The running step that asks, if any.
     parent: Option<String>,
+    /// Whether the handler has only the new branch left. Later attempts then needn't ask. Defaults to `false`.
+    #[serde(default)]
+    retired: bool,
     /// The names of all steps and waits that the handler has reached in this attempt.
     #[serde(default)]
     reached: Vec<String>,
@@ -239,12 +242,11 @@ pub(crate) async fn patched(
     State(app): State<Arc<App>>,
     client: Client,
     author: Author,
-    JsonBody(PatchBody { lease, id, parent, reached }): JsonBody<PatchBody>,
+    JsonBody(PatchBody { lease, id, parent, retired, reached }): JsonBody<PatchBody>,
 ) -> Result<Json<Patched>, Problem> {
     let lease = lease.authorize(&app, &client).await?;
-    Ok(Json(Patched {
-        patched: app.host()?.external.patched(&author.to_change(), &lease, &id, parent.as_deref(), &reached).await?,
-    }))
+    let change = Change { id: &id, parent: parent.as_deref(), is_retired: retired };
+    Ok(Json(Patched { patched: app.host()?.external.patched(&author.to_change(), &lease, change, &reached).await? }))
 }
 
 /// A mistake that no retry can fix.
@@ -267,32 +269,6 @@ pub(crate) async fn abort(
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     to_response(app.host()?.external.abort(&author.to_change(), &lease, error).await?)
-}
-
-/// Names a running job.
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[schemars(rename = "WorkHistoryRequest")]
-pub(crate) struct HistoryBody {
-    /// The `lease` of the claimed job.
-    lease: WorkLease,
-}
-
-/// The order in which a job's steps have ended.
-#[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct WorkHistory {
-    /// The names of the steps and waits that have an outcome, the earliest first.
-    names: Vec<String>,
-}
-
-/// Responds with the order in which a job's steps have ended.
-pub(crate) async fn history(
-    State(app): State<Arc<App>>,
-    client: Client,
-    JsonBody(HistoryBody { lease }): JsonBody<HistoryBody>,
-) -> Result<Json<WorkHistory>, Problem> {
-    let lease = lease.authorize(&app, &client).await?;
-    Ok(Json(WorkHistory { names: app.host()?.external.step_history(&lease).await? }))
 }
 
 impl From<StepRequestError> for Problem {

@@ -22,7 +22,7 @@ use crate::server::request::body::JsonBody;
 
 /// How an awaited job ended.
 #[derive(Debug, Serialize, JsonSchema)]
-struct FinishedJob {
+pub(super) struct FinishedJob {
     /// The job's id.
     id: String,
     /// `completed`, `dead` or `cancelled`.
@@ -147,7 +147,7 @@ pub(crate) async fn first(
     Ok(Json(response))
 }
 
-fn finished_jobs(outcome: WaitOutcome) -> Vec<FinishedJob> {
+pub(super) fn finished_jobs(outcome: WaitOutcome) -> Vec<FinishedJob> {
     let WaitOutcome::Jobs(jobs) = outcome else { return Vec::new() };
     jobs.into_iter().map(FinishedJob::from).collect()
 }

@@ -103,8 +103,8 @@ If any job is invalid, none are enqueued, and `errors` in the response lists the
 `Idempotency-Key` and `lock_timeout` work as they do for a single job.";
 
 pub(in crate::server) const SIGNAL: &str = "\
-The first signal with a given name wins, and a duplicate changes nothing, so you can safely retry the request. Once \
-the job has finished, even a duplicate gets `job_finished`, or `not_found` if the job no longer holds the key.";
+A job takes one signal of each name. Sending the same value again changes nothing, so you can safely retry the \
+request. Another value gets `conflicting_signal`. A retry by key gets `not_found` if the job no longer holds the key.";
 
 pub(in crate::server) const LIST: &str = "\
 To get the next page, pass the response's `next` as `cursor`. Continue until `next` is `null`, even if a page is \
@@ -182,7 +182,12 @@ the job has been claimed again, the error is 409 `lease_lost`.";
 
 pub(in crate::server) const STEP_HISTORY: &str = "\
 A worker that runs steps concurrently hands their stored outcomes to the handler in this order, one at a time, and begins \
-nothing else while the handler waits for one of them. Every race then has the same winner again.";
+nothing else while the handler waits for one of them. Every race then has the same winner again. To replay a step or \
+wait without a request, take its entry in `outcomes`, if that has the same kind and, for a wait for jobs, the same ids.";
+
+pub(in crate::server) const REQUEUE: &str = "\
+The job runs again, and the attempt doesn't count. If the job has `max_attempts = 1` or `dead_on = [\"lost\"]`, it is \
+dead instead.";
 
 pub(in crate::server) const SUSPEND: &str = "\
 If the response has `\"suspended\": true`, drop the job without a report. When the job is claimed again, rerun the \

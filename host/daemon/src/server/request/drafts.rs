@@ -104,6 +104,7 @@ impl From<DeployError> for Problem {
             )),
             DeployError::OutOfService(_)
             | DeployError::NeedsRestart { .. }
+            | DeployError::Misfit(_)
             | DeployError::Schedule(_)
             | DeployError::NoRollback(..)
             | DeployError::Contended => Self::new(StatusCode::CONFLICT, "wrong_state", detail),

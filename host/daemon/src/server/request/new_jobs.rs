@@ -25,9 +25,9 @@ pub(crate) struct Admitted {
 }
 
 /// Authorises `jobs`, and reserves room for them in the queue.
-pub(crate) async fn admit(app: &App, caller: &Caller, jobs: Vec<NewJob>) -> Result<Admitted, Problem> {
+pub(crate) async fn admit(app: &App, caller: &Caller, mut jobs: Vec<NewJob>) -> Result<Admitted, Problem> {
     let settings = app.settings();
-    authorize_all(caller, &jobs, &*app.reads, &settings).await?;
+    authorize_all(caller, &mut jobs, &*app.reads, &settings).await?;
     let tenants = match caller {
         Caller::Client(token) => app.admit(Some(&token.name), &Addition::of(&jobs)).await?,
         Caller::CommandLine => app.admit(None, &Addition::of(&jobs)).await?,

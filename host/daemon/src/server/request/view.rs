@@ -33,6 +33,11 @@ impl<'a> View<'a> {
         if self.contains(&id).await? {
             return Ok(id);
         }
+        if let Some(holder) = self.store.alias(&id).await?
+            && self.contains(&holder).await?
+        {
+            return Ok(holder);
+        }
         Err(no_such_job(&id).hint("this token requires the full id of a job of one of its types").into())
     }
 

@@ -54,10 +54,32 @@ impl Payload {
         &self.0
     }
 
+    /// Returns whether `json` is the same text, apart from whitespace outside strings.
+    pub fn is_same(&self, json: &str) -> bool {
+        is_same_json(&self.0, json)
+    }
+
     /// Converts the payload into its JSON text.
     pub fn into_text(self) -> String {
         self.0
     }
+}
+
+/// Returns whether two JSON texts differ only in whitespace outside strings. The triggers on signals compare alike.
+pub(crate) fn is_same_json(one: &str, other: &str) -> bool {
+    minified(one).eq(minified(other))
+}
+
+fn minified(json: &str) -> impl Iterator<Item = u8> {
+    let mut is_in_string = false;
+    let mut is_escaped = false;
+    json.bytes().filter(move |&byte| {
+        if byte == b'"' && !is_escaped {
+            is_in_string = !is_in_string;
+        }
+        is_escaped = byte == b'\\' && !is_escaped;
+        is_in_string || !byte.is_ascii_whitespace()
+    })
 }
 
 /// Returns how deeply the arrays and objects in `json` are nested. The text must be valid JSON.

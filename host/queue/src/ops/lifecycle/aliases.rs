@@ -1,16 +1,35 @@
-//! What has become of the ids that a handler was given for the follow-up jobs of its steps.
+//! What has become of the ids that a handler was given for its follow-up jobs.
 //!
-//! A handler gets a follow-up's id before the job is committed, and may store that id in the step's value. If the job's
-//! unique key was taken, the id is an alias of the key's holder, which the record also [relates](Relation) to the
-//! handler's job. The ids of the jobs that were inserted are recorded too, because someone else may replace or delete them.
+//! A handler gets a follow-up's id before the job is committed, and may pass that id on. If the job's unique key was
+//! taken, the id is an alias of the key's holder, for as long as that exists.
+//!
+//! A step also records its aliases, to [relate](Relation) their holders to the handler's job even after they have been
+//! deleted. The ids of the jobs that were inserted are recorded too, because someone else may replace or delete them.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use serde::{Deserialize, Serialize};
 
 use crate::policy::wait::Relation;
-use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
-use crate::{Enqueued, Id, JobRef, StepFinish};
+use crate::sql::{AnyText, Result, Row, Sql, Tx, column, sql};
+use crate::{Enqueued, Id, JobRef, NewJob, StepFinish};
+
+/// Makes each id in `$1` an alias of the job with the corresponding id in `$2`. The lock keeps that job from being
+/// deleted before its trigger can see the alias.
+const ADD: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__aliases" (id, seq)
+    {sqlite: SELECT $1, seq FROM "jobs" WHERE id = $2}
+    {postgres: SELECT new.alias, holder.seq FROM unnest($1::text[], $2::text[]) AS new (alias, id),
+               LATERAL (SELECT seq FROM "jobs" WHERE id = new.id FOR KEY SHARE SKIP LOCKED) AS holder}
+    ON CONFLICT DO NOTHING"#
+);
+
+const TARGET: Sql = sql!(
+    r#"
+    SELECT id FROM "jobs" WHERE seq = (SELECT seq FROM "jobs__aliases" WHERE id = $1)
+      AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE id = $1)"#
+);
 
 /// Finds the jobs with the ids `$2`. `creator` is the job that enqueued each one, if that job has the same type as the
 /// job `$1`.
@@ -51,6 +70,21 @@ impl Holder {
             None => Self::Plain(id.to_string()),
         }
     }
+}
+
+/// Adds an alias for each of `follow_ups` whose id is known, but which wasn't inserted. `enqueued` has their results.
+pub(super) async fn add(tx: &dyn Tx, follow_ups: &[NewJob], enqueued: &[Enqueued]) -> Result<()> {
+    let results = follow_ups.iter().zip(enqueued);
+    let taken: Vec<_> = results.filter(|(job, result)| job.is_id_known && job.id != *result.id()).collect();
+    if taken.is_empty() {
+        return Ok(());
+    }
+    tx.execute(ADD, &[&column(&taken, |(job, _)| &job.id), &column(&taken, |(_, result)| result.id())]).await.map(drop)
+}
+
+/// Returns the job that `alias` stands for, unless a job has that id itself.
+pub(crate) async fn target(tx: &dyn Tx, alias: &Id) -> Result<Option<Id>> {
+    tx.first(TARGET, &[alias], |row| row.get("id")).await
 }
 
 /// Records the jobs that `step` has inserted, and the holders of the keys that it found taken. `enqueued` has the result

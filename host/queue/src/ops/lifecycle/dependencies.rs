@@ -107,6 +107,10 @@ const PARENTS: Sql = sql!(
     WHERE after.seq = (SELECT seq FROM "jobs" WHERE id = $1) AND NOT awaited ORDER BY after.parent LIMIT $2"#
 );
 
+const ANY_WAIVED: Sql = sql!(
+    r#"SELECT 1 FROM "jobs__after" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1) AND state = 'waived' LIMIT 1"#
+);
+
 const CHILDREN: Sql = sql!(
     r#"
     SELECT job.id, job.status, after.state FROM "jobs__after" AS after JOIN "jobs" AS job ON job.seq = after.seq
@@ -173,13 +177,23 @@ pub(super) async fn parents_reopened(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()>
     parents_changed(tx, jobs).await
 }
 
-/// Prepares a finished job for running again: updates its own dependencies, and blocks its children.
-pub(super) async fn rejoin(tx: &dyn Tx, job: JobRef) -> Result<()> {
+/// Returns each parent of the finished `job`, with the state of the dependency before and after a retry.
+async fn around_retry(tx: &dyn Tx, job: JobRef) -> Result<Vec<(JobRef, DependencyState, DependencyState)>> {
     let read = |row: &dyn Row| {
         let state: DependencyState = row.get("state")?;
         Ok((row.get::<JobRef>("parent")?, state, state.after_retry(row.get("status")?, row.get("any_end")?)))
     };
-    let dependencies = tx.all(OF_CHILD, &[&job], read).await?;
+    tx.all(OF_CHILD, &[&job], read).await
+}
+
+/// Returns whether retrying the finished `job` would run it without a parent that it still needs.
+pub(super) async fn would_waive(tx: &dyn Tx, job: JobRef) -> Result<bool> {
+    Ok(around_retry(tx, job).await?.iter().any(|(_, old, new)| old != new && *new == DependencyState::Waived))
+}
+
+/// Prepares a finished job for running again: updates its own dependencies, and blocks its children.
+pub(super) async fn rejoin(tx: &dyn Tx, job: JobRef) -> Result<()> {
+    let dependencies = around_retry(tx, job).await?;
     for (parent, _, new) in dependencies.iter().filter(|(_, old, new)| old != new) {
         tx.execute(SET_STATE, &[&job, parent, new]).await?;
         // The parent isn't locked, so its status may change before this transaction commits. Marking the parent as
@@ -206,5 +220,6 @@ pub(crate) async fn relatives(tx: &dyn Tx, id: &Id) -> Result<Relatives> {
     for state in DependencyState::ALL {
         children.extend(tx.all(CHILDREN, &[id, &state, &(Relatives::LISTED - children.len())], read).await?);
     }
-    Ok(Relatives { parents, children, follow_ups: origins::follow_ups(tx, id).await? })
+    let lacks_parent = tx.exists(ANY_WAIVED, &[id]).await?;
+    Ok(Relatives { parents, lacks_parent, children, follow_ups: origins::follow_ups(tx, id).await? })
 }

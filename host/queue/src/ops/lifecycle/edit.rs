@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use super::assignment::Assignment;
 use super::target::Target;
-use super::{changes, waits};
+use super::{changes, stale_signals, waits};
 use crate::policy::expiry::Timing;
 use crate::sql::{Result, Tx, sql};
-use crate::{Edit, Edited, Event, Id};
+use crate::{DropSteps, Edit, Edited, Event, Id};
 
 /// Changes the job `$1`. For each of `$2` to `$6`, NULL leaves the column as it is.
 const EDIT: Assignment = Assignment {
@@ -35,6 +35,13 @@ pub(crate) async fn edit(tx: &dyn Tx, id: &Id, edit: &Edit) -> Result<Edited> {
         return Ok(Edited::Forbidden(status));
     }
     let Edit { payload, priority, max_attempts, group, .. } = edit;
+    if stale_signals::would_outdate(tx, job, payload.as_ref()).await? {
+        if let Some(name) = stale_signals::first_replayed(tx, job, id, &DropSteps::None).await? {
+            return Ok(Edited::Signalled(name));
+        }
+        stale_signals::delete(tx, job).await?;
+    }
+
     let now = tx.now();
     let Timing { scheduled_at, start_by, .. } =
         edit.due.map_or(timing, |due| timing.rescheduled(due.instant(now), now));

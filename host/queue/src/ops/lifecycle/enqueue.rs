@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
+use super::aliases;
 use super::dependencies::{self, NewDependency};
 use super::holders::{self, ByKey, TypedKey};
 use super::replace::{self, Holder, Inserted, Replaceable, Replaced};
@@ -31,7 +32,9 @@ pub(super) async fn follow_ups(tx: &dyn Tx, job: JobRef, mut follow_ups: Vec<New
             follow_up.tags.inherit(&tags);
         }
     }
-    enqueue(tx, &follow_ups).await
+    let enqueued = enqueue(tx, &follow_ups).await?;
+    aliases::add(tx, &follow_ups, &enqueued).await?;
+    Ok(enqueued)
 }
 
 /// Adds the jobs of many callers, with as few statements as possible.

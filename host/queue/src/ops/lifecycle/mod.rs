@@ -28,6 +28,7 @@ mod revive;
 pub(crate) mod rules_column;
 pub(crate) mod running;
 pub(crate) mod signals;
+mod stale_signals;
 pub(crate) mod steps;
 pub(crate) mod stuck;
 mod successors;

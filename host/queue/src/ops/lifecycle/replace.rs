@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::assignment::Assignment;
 use super::dependencies::{self, NewDependency};
 use super::holders::{ByKey, TypedKey, for_each_key};
-use super::{awaited, signals, successors};
+use super::{awaited, signals, stale_signals, successors};
 use crate::policy::replace::{self, Replacement};
 use crate::sql::{Params, Result, Row, Sql, Tx, column, sql};
 use crate::{Id, JobRef, NewJob, OnDuplicate, Timestamp};
@@ -175,6 +175,11 @@ pub(super) async fn overwrite(tx: &dyn Tx, overwrites: &[(&Holder, &NewJob)]) ->
         }
     }
 
+    let payloads = last.iter().map(|(job, (new, _))| (*job, &new.payload)).collect();
+    for job in stale_signals::among(tx, &payloads).await? {
+        stale_signals::delete(tx, job).await?;
+    }
+
     let (jobs, values): (Vec<JobRef>, Vec<(&NewJob, Timestamp)>) = last.into_iter().unzip();
     let rows: Params<'_> = &[
         &jobs,
@@ -212,11 +217,19 @@ pub(super) async fn hand_over(tx: &dyn Tx, inserted: &[Inserted<'_>]) -> Result<
     // Children move first. If one superseded job waited for another, its replacement then waits for the other's.
     tx.execute(INHERIT_CHILDREN, &[&old, &new]).await?;
     tx.execute(INHERIT_PARENTS, &[&old, &new]).await?;
-    signals::inherit(tx, &old, &new).await?;
+    inherit_signals(tx, &heirs).await?;
     dependencies::parents_changed(tx, &new).await?;
 
     let keys: Vec<_> = waiting.iter().filter_map(|next| Some((next.job, next.new.key.as_ref()?))).collect();
     successors::appoint(tx, &keys).await?;
     let waits = column(&waiting, |next| NewDependency { child: &next.new.id, parent: &next.holder.id, any_end: true });
     dependencies::add(tx, &waits).await
+}
+
+/// Moves the signals of each superseded job to its heir, if that has the same payload.
+async fn inherit_signals(tx: &dyn Tx, heirs: &[&Inserted<'_>]) -> Result<()> {
+    let payloads = heirs.iter().map(|heir| (heir.holder.job, &heir.new.payload)).collect();
+    let stale = stale_signals::among(tx, &payloads).await?;
+    let same: Vec<_> = heirs.iter().filter(|heir| !stale.contains(&heir.holder.job)).collect();
+    signals::inherit(tx, &column(&same, |heir| heir.holder.job), &column(&same, |heir| heir.job)).await
 }

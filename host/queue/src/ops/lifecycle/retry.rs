@@ -1,12 +1,14 @@
 //! Manual retry: failed, dead, cancelled → pending.
 
 use super::target::Target;
-use super::{awaited, changes, dependencies, holders, revive, steps, stuck, successors, wait_state};
+use super::{
+    awaited, changes, dependencies, edit, holders, revive, stale_signals, steps, stuck, successors, wait_state,
+};
 use crate::model::manual_change::retry_detail;
 use crate::ops::set_aside;
 use crate::policy::rerun;
 use crate::sql::{Result, Sql, Tx, sql};
-use crate::{BulkResult, DropSteps, Event, Id, JobRef, Retried, Status};
+use crate::{BulkResult, DropSteps, Edit, Event, Id, JobRef, Payload, Retried, Status};
 
 const RETRY: Sql = sql!(
     r#"
@@ -17,6 +19,24 @@ const RETRY: Sql = sql!(
 
 pub(crate) async fn one(tx: &dyn Tx, id: &Id, steps: &DropSteps) -> Result<Retried> {
     retry(tx, Target::by_id(tx, id).await?, steps).await
+}
+
+/// Like [`one`], but also gives the job a new payload.
+pub(crate) async fn with_payload(tx: &dyn Tx, id: &Id, steps: &DropSteps, payload: &Payload) -> Result<Retried> {
+    let target = Target::by_id(tx, id).await?;
+    if let Some(Target { job, status, .. }) = target
+        && status.after(Event::Retry).is_some()
+        && stale_signals::would_outdate(tx, job, Some(payload)).await?
+        && let Some(name) = stale_signals::first_replayed(tx, job, id, steps).await?
+    {
+        return Ok(Retried::Signalled(name));
+    }
+
+    let retried = retry(tx, target, steps).await?;
+    if matches!(retried, Retried::From(_)) {
+        edit::edit(tx, id, &Edit { payload: Some(payload.clone()), ..Edit::default() }).await?;
+    }
+    Ok(retried)
 }
 
 pub(crate) async fn each(tx: &dyn Tx, ids: &[Id], steps: &DropSteps) -> Result<Vec<Retried>> {
@@ -36,11 +56,17 @@ pub(crate) async fn many(tx: &dyn Tx, jobs: &[JobRef], from: &[Status], steps: &
             result.key_taken += 1;
             continue;
         }
+        // Only a retry by id may run a job without its parent.
+        let is_finished = target.as_ref().is_some_and(|target| target.status.is_terminal());
+        if is_finished && dependencies::would_waive(tx, job).await? {
+            result.parent_failed += 1;
+            continue;
+        }
         match retry(tx, target, steps).await? {
             Retried::From(_) => result.moved += 1,
             Retried::KeyTaken(_) => result.key_taken += 1,
             Retried::NoStep(_) | Retried::HiddenBy(_) => result.no_step += 1,
-            Retried::Forbidden(_) | Retried::NotFound => result.gone += 1,
+            Retried::Forbidden(_) | Retried::Signalled(_) | Retried::NotFound => result.gone += 1,
         }
     }
     Ok(result)
@@ -66,6 +92,9 @@ async fn retry(tx: &dyn Tx, target: Option<Target>, steps: &DropSteps) -> Result
 
     revive::exclude_repeated(tx, job, &id, steps).await?;
     steps::drop_for_retry(tx, job, steps).await?;
+    if *steps == DropSteps::All {
+        stale_signals::delete(tx, job).await?;
+    }
     set_aside::naming(tx, job, tx.execute_on(1, RETRY, &[&job])).await?;
     stuck::forget(tx, job).await?;
     if status == Status::Cancelled {

@@ -13,12 +13,12 @@ use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
 use crate::{Delivery, Id, JobRef, JobType, Key, Recipient, Signal, SignalRecord, Timestamp};
 
 /// Reads the facts that decide whether the job `$1` accepts a signal named `$2`. `count` is how many signals the job
-/// has received, and `has_name` is true if one of them has this name. `is_closed` is true if the job's wait for this
+/// has received, and `value` is that of the one with this name. `is_closed` is true if the job's wait for this
 /// signal has already finished or timed out.
 const INBOX: Sql = sql!(
     r#"
     SELECT (SELECT count(*) FROM "jobs__signals" WHERE seq = $1) AS count,
-        EXISTS (SELECT 1 FROM "jobs__signals" WHERE seq = $1 AND name = $2) AS has_name,
+        (SELECT value FROM "jobs__signals" WHERE seq = $1 AND name = $2) AS value,
         EXISTS (SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = $2 AND waits_for = 'signal'
                 AND (finished_at IS NOT NULL OR deadline <= $now)) AS is_closed"#
 );
@@ -65,7 +65,14 @@ pub(crate) async fn send(tx: &dyn Tx, recipient: &Recipient, signal: &Signal) ->
 
     let name = AnyText(signal.name());
     let read = |row: &dyn Row| {
-        Ok(Inbox { status, count: row.get("count")?, has_name: row.get("has_name")?, is_closed: row.get("is_closed")? })
+        let value: Option<String> = row.get("value")?;
+        Ok(Inbox {
+            status,
+            count: row.get("count")?,
+            has_name: value.is_some(),
+            has_value: value.is_some_and(|value| signal.has_value(&value)),
+            is_closed: row.get("is_closed")?,
+        })
     };
     let Some(inbox) = tx.first(INBOX, &[&job, &name], read).await? else { return Ok(None) };
     if let Recipient::Key(job_type, key) = recipient {

@@ -21,33 +21,35 @@ const LOCKED_FENCE: Sql = sql!(
 
 const MARK: Sql = sql!(r#"UPDATE "jobs" SET has_steps = $2 WHERE seq = $1 AND has_steps <> $2"#);
 
+/// An expression for the turn of the latest outcome of the job `$1`, or 0.
+macro_rules! last_turn {
+    () => {
+        r#"(SELECT coalesce(max(turn), 0) FROM "jobs__steps" {sqlite: INDEXED BY "jobs__turns"}
+            WHERE seq = $1 AND turn IS NOT NULL)"#
+    };
+}
+pub(super) use last_turn;
+
 /// Records that the job `$1` has begun a try of the step named `$2`, unless that step is settled or isn't due. A second
 /// call for the same try isn't counted, because a worker repeats the call if it doesn't know whether the first one
 /// committed.
 const BEGIN: Sql = sql!(
     r#"
-    INSERT INTO "jobs__steps" AS step (seq, name, position, begun, attempt, lease, begun_at, digest, parent_step)
-    VALUES ($1, $2, $3, 1, $4, $5, $now, $6, $7)
+    INSERT INTO "jobs__steps" AS step (seq, name, position, begun, attempt, lease, begun_at, digest, parent_step, begun_after)
+    VALUES ($1, $2, $3, 1, $4, $5, $now, $6, $7, "#,
+    last_turn!(),
+    r#")
     ON CONFLICT (seq, name) DO UPDATE
     SET begun = step.begun + CAST(step.lease <> $5 OR step.waits_for IS NOT NULL AS integer), attempt = $4, lease = $5,
         begun_at = $now, digest = $6, parent_step = $7, waits_for = NULL, deadline = NULL, error = NULL, details = NULL
     WHERE step.finished_at IS NULL AND (step.waits_for IS NULL OR step.waits_for = 'backoff' AND step.deadline <= $now)"#
 );
 
-/// An expression for the turn of the next outcome of the job `$1`.
-macro_rules! next_turn {
-    () => {
-        r#"(SELECT coalesce(max(turn), 0) + 1 FROM "jobs__steps" {sqlite: INDEXED BY "jobs__turns"}
-            WHERE seq = $1 AND turn IS NOT NULL)"#
-    };
-}
-pub(super) use next_turn;
-
 /// Stores the value of an open step.
 const FINISH: Sql = sql!(
-    r#"UPDATE "jobs__steps" SET value = $3, finished_at = $now, turn = "#,
-    next_turn!(),
-    "WHERE seq = $1 AND name = $2 AND finished_at IS NULL AND waits_for IS NULL"
+    r#"UPDATE "jobs__steps" SET value = $3, tmp_files = $4, finished_at = $now, turn = "#,
+    last_turn!(),
+    " + 1 WHERE seq = $1 AND name = $2 AND finished_at IS NULL AND waits_for IS NULL"
 );
 
 /// Stores the marker of a patch with the value `$8`. The other parameters are those of [`BEGIN`].
@@ -56,18 +58,15 @@ const STORE_PATCH: Sql = sql!(
     INSERT INTO "jobs__steps" AS step (seq, name, position, begun, attempt, lease, begun_at, digest, parent_step, finished_at,
         value, turn)
     VALUES ($1, $2, $3, 0, $4, $5, $now, $6, $7, $now, $8, "#,
-    next_turn!(),
-    ") ON CONFLICT (seq, name) DO UPDATE SET lease = $5 WHERE step.begun = 0 AND step.waits_for IS NULL"
+    last_turn!(),
+    " + 1) ON CONFLICT (seq, name) DO UPDATE SET lease = $5 WHERE step.begun = 0 AND step.waits_for IS NULL"
 );
-
-const DROP_PATCHES: Sql =
-    sql!(r#"DELETE FROM "jobs__steps" WHERE seq = $1 AND name = ANY ($2) AND begun = 0 AND waits_for IS NULL"#);
 
 /// Stores the final failure of an open step.
 const FAIL: Sql = sql!(
     r#"UPDATE "jobs__steps" SET error = $3, details = $4, failures = failures + 1, finished_at = $now, turn = "#,
-    next_turn!(),
-    "WHERE seq = $1 AND name = $2 AND finished_at IS NULL AND waits_for IS NULL"
+    last_turn!(),
+    " + 1 WHERE seq = $1 AND name = $2 AND finished_at IS NULL AND waits_for IS NULL"
 );
 
 /// Makes an open step wait until `$5` for its next try. `$6` is 1 if the try counts as a failure, and 0 if it doesn't
@@ -111,14 +110,14 @@ const DELETE_FROM: Sql = sql!(
 macro_rules! select_record {
     () => {
         "SELECT position, name, parent_step, begun, attempt, lease, begun_at, finished_at, digest, length(value) AS size,
-            waits_for, deadline, turn, error, caught_by IS NOT NULL AS is_caught, failures"
+            waits_for, deadline, turn, begun_after, error, caught_by IS NOT NULL AS is_caught, failures"
     };
 }
 
-const LOAD: Sql = sql!(select_record!(), r#", value, details FROM "jobs__steps" WHERE seq = $1"#);
+const LOAD: Sql = sql!(select_record!(), r#", value, details, tmp_files FROM "jobs__steps" WHERE seq = $1"#);
 
 const LOAD_NAMED: Sql =
-    sql!(select_record!(), r#", value, details FROM "jobs__steps" WHERE seq = $1 AND name = ANY ($2)"#);
+    sql!(select_record!(), r#", value, details, tmp_files FROM "jobs__steps" WHERE seq = $1 AND name = ANY ($2)"#);
 
 /// Finds the job with the id `$1`, but only if its `has_steps` column is set (`$2` is always true). Without that flag,
 /// any steps that are stored under the job's `seq` belong to an earlier job, whose row another program has overwritten.
@@ -153,14 +152,6 @@ pub(crate) async fn store_patch(tx: &dyn Tx, marker: &StepBegin) -> Result<StepW
     let row: Params<'_> =
         &[&lease.job, &AnyText(name), position, attempt, &lease.token, digest, &parent, &Blob(b"true")];
     tx.execute(STORE_PATCH, row).await?;
-    Ok(StepWrite::Done)
-}
-
-pub(crate) async fn drop_patches(tx: &dyn Tx, lease: &Lease, markers: &[String]) -> Result<StepWrite> {
-    if lock(tx, lease).await?.is_none() {
-        return Ok(StepWrite::LeaseLost);
-    }
-    tx.execute(DROP_PATCHES, &[&lease.job, &column(markers, |marker| AnyText(marker))]).await?;
     Ok(StepWrite::Done)
 }
 
@@ -220,7 +211,7 @@ pub(crate) async fn finish(tx: &dyn Tx, step: &StepFinish) -> Result<StepWrite> 
 
     let job = step.lease.job;
     let name = AnyText(&step.name);
-    if tx.execute(FINISH, &[&job, &name, &Blob(&step.value)]).await? == 0 {
+    if tx.execute(FINISH, &[&job, &name, &Blob(&step.value), &step.tmp_files]).await? == 0 {
         return already_ended(tx, job, &step.name).await;
     }
 
@@ -274,7 +265,12 @@ pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Vec<StepRecord>> {
 }
 
 fn read_stored(row: &dyn Row) -> Result<StoredStep> {
-    Ok(StoredStep { record: read_record(row)?, value: row.get("value")?, details: row.any_text("details")? })
+    Ok(StoredStep {
+        record: read_record(row)?,
+        value: row.get("value")?,
+        details: row.any_text("details")?,
+        tmp_files: row.get("tmp_files")?,
+    })
 }
 
 fn read_record(row: &dyn Row) -> Result<StepRecord> {
@@ -290,6 +286,7 @@ fn read_record(row: &dyn Row) -> Result<StepRecord> {
         size: row.get("size")?,
         position: row.get("position")?,
         turn: row.get("turn")?,
+        begun_after: row.get("begun_after")?,
         error: row.any_text("error")?,
         is_caught: row.get("is_caught")?,
         failures: row.get("failures")?,

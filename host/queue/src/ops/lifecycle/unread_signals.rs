@@ -1,10 +1,9 @@
 //! Passes the signals that a job hasn't read to the next job with its unique key.
 
+use super::{stale_signals, steps};
 use crate::JobRef;
-use crate::policy::key::inherited_signals;
+use crate::policy::key::{inherited_signals, inherits_signals};
 use crate::sql::{AnyText, Result, Row, Sql, Tx, column, sql};
-
-const RECEIVED: Sql = sql!(r#"SELECT name FROM "jobs__signals" WHERE seq = $1"#);
 
 /// Lists the signals of the job `$1` that no wait has returned to its handler.
 const UNREAD: Sql = sql!(
@@ -13,20 +12,27 @@ const UNREAD: Sql = sql!(
         SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = signal.name AND waits_for = 'signal' AND finished_at IS NOT NULL)"#
 );
 
+const PAIR: Sql = sql!(
+    r#"
+    SELECT holder.payload AS old, next.payload AS new, coalesce(next.enqueued_by = holder.id, false) AS is_follow_up
+    FROM "jobs" AS holder CROSS JOIN "jobs" AS next WHERE holder.seq = $1 AND next.seq = $2"#
+);
+
 const MOVE: Sql = sql!(r#"UPDATE "jobs__signals" SET seq = $2 WHERE seq = $1 AND name = ANY ($3)"#);
 
-/// Moves the signals that the finished `holder` hasn't read to `next`, which has just taken over its key. The caller
-/// must have locked both, and must not have deleted the holder's steps, which show what it has read.
+/// Moves the signals that the finished `holder` hasn't read to `next`, which has just taken over its key, if they apply
+/// to it. The caller must have locked both, and must not have deleted the holder's steps, which show what it has read.
 pub(super) async fn pass(tx: &dyn Tx, holder: JobRef, next: JobRef) -> Result<()> {
-    let unread = tx.all(UNREAD, &[&holder], name_of).await?;
+    let unread = tx.all(UNREAD, &[&holder], steps::name).await?;
     if unread.is_empty() {
         return Ok(());
     }
-    let received = tx.all(RECEIVED, &[&next], name_of).await?;
-    let names = inherited_signals(unread, &received);
+    let inherits = |row: &dyn Row| {
+        Ok(inherits_signals(&row.get::<String>("old")?, &row.get::<String>("new")?, row.get("is_follow_up")?))
+    };
+    if tx.first(PAIR, &[&holder, &next], inherits).await? != Some(true) {
+        return Ok(());
+    }
+    let names = inherited_signals(unread, &stale_signals::names(tx, next).await?);
     tx.execute(MOVE, &[&holder, &next, &column(&names, |name| AnyText(name))]).await.map(drop)
-}
-
-fn name_of(row: &dyn Row) -> Result<String> {
-    Ok(row.any_text("name")?.unwrap_or_default())
 }

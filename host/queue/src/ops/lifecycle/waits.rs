@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use super::awaited::{self, Candidates};
-use super::steps::{self, next_turn};
+use super::steps::{self, last_turn};
 use super::{dependencies, signals};
 use crate::ops::fleet::incidents;
 use crate::policy::wait::{self, MAX_AWAITED_BYTES, OpenWait, StoredWait};
@@ -26,8 +26,11 @@ const STORED: Sql = sql!(
 /// Begins a wait. Its `begun` count is 0, because a wait has no side effects and so never counts as interrupted.
 const BEGIN: Sql = sql!(
     r#"
-    INSERT INTO "jobs__steps" (seq, name, position, begun, attempt, lease, begun_at, digest, waits_for, deadline, awaited)
-    VALUES ($1, $2, $3, 0, $4, 0, $now, $5, $6, $7, $8)
+    INSERT INTO "jobs__steps" (seq, name, position, begun, attempt, lease, begun_at, digest, waits_for, deadline, awaited,
+        begun_after)
+    VALUES ($1, $2, $3, 0, $4, 0, $now, $5, $6, $7, $8, "#,
+    last_turn!(),
+    r#")
     ON CONFLICT (seq, name) DO UPDATE
     SET begun = 0, attempt = $4, lease = 0, digest = $5, waits_for = $6, deadline = $7, awaited = $8, finished_at = NULL,
         value = NULL, turn = NULL, error = NULL, details = NULL, caught_by = NULL, failures = 0"#
@@ -40,8 +43,8 @@ const FINISH: Sql = sql!(
     r#"
     UPDATE "jobs__steps" SET value = $3, finished_at = $now, failures = $4, attempt = $5, lease = $6, digest = $7,
         awaited = $8, parent_step = NULL, turn = "#,
-    next_turn!(),
-    "WHERE seq = $1 AND name = $2"
+    last_turn!(),
+    " + 1 WHERE seq = $1 AND name = $2"
 );
 
 /// Records that the waits `$2` suspend the attempt with the number `$3` and the fencing token `$4`.

@@ -222,6 +222,10 @@ CREATE TABLE "jobs__steps" (
   aliases     text,
   -- The step that contains this one. Empty: a patch from jobq 0.3.0, whose step is unknown.
   parent_step text COLLATE "C",
+  -- The turn of the latest outcome when the step first began, or 0. NULL: unknown.
+  begun_after bigint,
+  -- A JSON object with the paths that the step has changed in the sandbox's /tmp.
+  tmp_files   text,
   PRIMARY KEY (seq, name)
 );
 
@@ -315,13 +319,20 @@ SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   job record;
   step record;
+  first text;
+  -- Replacing each match with its group removes the whitespace outside strings.
+  token CONSTANT text := E'("(?:[^"\\\\]|\\\\.)*")|\\s+';
 BEGIN
   IF tg_relid <> '"jobs__signals"'::regclass THEN RAISE insufficient_privilege; END IF;
   SELECT status, lease INTO job FROM "jobs" WHERE seq = new.seq FOR NO KEY UPDATE;
   IF NOT found THEN RAISE check_violation USING MESSAGE = 'there is no such job'; END IF;
+  -- A signal that the job has already received is refused by the primary key.
+  SELECT value INTO first FROM "jobs__signals" WHERE seq = new.seq AND name = new.name;
+  IF regexp_replace(first, token, E'\\1', 'g') = regexp_replace(new.value::text, token, E'\\1', 'g') THEN RETURN new; END IF;
   IF job.status IN ('completed', 'cancelled') THEN RAISE check_violation USING MESSAGE = 'the job has finished'; END IF;
-  -- A signal whose name the job has already received is refused by the primary key.
-  IF EXISTS (SELECT 1 FROM "jobs__signals" WHERE seq = new.seq AND name = new.name) THEN RETURN new; END IF;
+  IF first IS NOT NULL THEN
+    RAISE check_violation USING MESSAGE = 'the job already has this signal, with another value';
+  END IF;
   SELECT lease, deadline, finished_at INTO step FROM "jobs__steps" WHERE seq = new.seq AND name = new.name AND waits_for = 'signal';
   IF step.finished_at IS NOT NULL OR step.deadline <= new.sent_at THEN
     RAISE check_violation USING MESSAGE = 'the wait for this signal has timed out';
@@ -336,6 +347,11 @@ BEGIN
   RETURN new;
 END $$;
 CREATE TRIGGER "{jobs}__signal" BEFORE INSERT ON "jobs__signals" FOR EACH ROW EXECUTE FUNCTION "jobs__signal"();
+
+-- The ids that handlers were given for follow-up jobs whose unique key was taken, each with the job that held the key.
+CREATE TABLE "jobs__aliases" (id text COLLATE "C" PRIMARY KEY, seq bigint NOT NULL);
+
+CREATE INDEX "{jobs}__aliased" ON "jobs__aliases" (seq);
 
 -- The jobs whose history doesn't fit the code that last tried to run them. A row applies while its job is failed and has
 -- this fencing token.
@@ -649,7 +665,11 @@ BEGIN
   DELETE FROM "jobs__logs" WHERE seq IN (SELECT seq FROM gone);
   DELETE FROM "jobs__steps" WHERE seq IN (SELECT seq FROM gone WHERE has_steps);
   DELETE FROM "jobs__changes" WHERE seq IN (SELECT seq FROM gone);
+  DELETE FROM "jobs__aliases" WHERE seq IN (SELECT seq FROM gone WHERE coalesce(unique_key, next_key) IS NOT NULL);
   DELETE FROM "jobs__after" WHERE seq IN (SELECT seq FROM gone);
+  -- A missing parent would otherwise count as one that hasn't completed.
+  UPDATE "jobs__after" SET any_end = true, state = 'waiting'
+  WHERE parent IN (SELECT seq FROM gone WHERE status = 'completed') AND state IN ('waiting', 'broken', 'waived');
   INSERT INTO "jobs__changed_parents" (parent)
   SELECT seq FROM gone WHERE EXISTS (SELECT 1 FROM "jobs__after" WHERE parent = gone.seq);
   INSERT INTO "jobs__counted" (completed)

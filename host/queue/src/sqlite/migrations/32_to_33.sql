@@ -95,6 +95,53 @@ AND (schedule.type, payload, cron, every_ms) IS (
   SELECT change ->> '$.after.job_type', change ->> '$.after.payload', change ->> '$.after.cron', change ->> '$.after.every_ms'
   FROM changes WHERE change ->> 'name' = schedule.name ORDER BY released_at DESC, number DESC LIMIT 1);
 
+ALTER TABLE "jobs__steps" ADD COLUMN begun_after INTEGER;
+ALTER TABLE "jobs__steps" ADD COLUMN tmp_files TEXT;
+
+CREATE TABLE "jobs__aliases" (id TEXT PRIMARY KEY, seq INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+
+CREATE INDEX "jobs__aliased" ON "jobs__aliases" (seq);
+
+CREATE TRIGGER "jobs__forget_aliases" AFTER DELETE ON "jobs" WHEN coalesce(old.unique_key, old.next_key) IS NOT NULL BEGIN
+  DELETE FROM "jobs__aliases" WHERE seq = old.seq;
+END;
+
+DROP TRIGGER "jobs__check_signal";
+CREATE TRIGGER "jobs__check_signal" BEFORE INSERT ON "jobs__signals" BEGIN
+  SELECT CASE
+    WHEN NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = new.seq) THEN RAISE(ABORT, 'there is no such job')
+    WHEN EXISTS (SELECT 1 FROM "jobs__signals" AS first WHERE seq = new.seq AND name = new.name
+                 AND (SELECT value FROM json_each('[[' || first.value || ']]'))
+                   = (SELECT value FROM json_each('[[' || new.value || ']]')))
+      THEN NULL
+    WHEN EXISTS (SELECT 1 FROM "jobs" WHERE seq = new.seq AND status IN ('completed', 'cancelled'))
+      THEN RAISE(ABORT, 'the job has finished')
+    WHEN EXISTS (SELECT 1 FROM "jobs__signals" WHERE seq = new.seq AND name = new.name)
+      THEN RAISE(ABORT, 'the job already has this signal, with another value')
+    WHEN EXISTS (SELECT 1 FROM "jobs__steps" WHERE seq = new.seq AND name = new.name AND waits_for = 'signal'
+                 AND (finished_at IS NOT NULL OR deadline <= new.sent_at))
+      THEN RAISE(ABORT, 'the wait for this signal has timed out')
+    WHEN (SELECT count(*) FROM "jobs__signals" WHERE seq = new.seq) >= 100
+      THEN RAISE(ABORT, 'too many signals: a job can receive at most 100')
+  END;
+END;
+
+DROP TRIGGER "jobs__forget_dependencies";
+CREATE TRIGGER "jobs__forget_dependencies" AFTER DELETE ON "jobs"
+WHEN EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = old.seq)
+  OR EXISTS (SELECT 1 FROM "jobs__after" WHERE parent = old.seq)
+BEGIN
+  UPDATE "jobs" SET unique_key = next_key, next_key = NULL
+  WHERE old.completed_at IS NULL AND next_key = old.unique_key AND type = old.type;
+  UPDATE "jobs" SET acted_on = 1
+  WHERE old.started_at IS NOT NULL AND +status IN ('dead', 'cancelled')
+    AND seq IN (SELECT parent FROM "jobs__after" WHERE seq = old.seq AND state IN ('met', 'waived') AND NOT awaited);
+  DELETE FROM "jobs__after" WHERE seq = old.seq;
+  UPDATE "jobs__after" SET any_end = 1, state = 'waiting'
+  WHERE old.status = 'completed' AND parent = old.seq AND state IN ('waiting', 'broken', 'waived');
+  INSERT OR IGNORE INTO "jobs__changed_parents" (parent) VALUES (old.seq);
+END;
+
 -- The triggers above replace the JSON functions in the checks. Editing the definitions is safe, because the checks only
 -- become weaker, and don't change how rows are stored. Their layout depends on the version that created the queue.
 UPDATE sqlite_schema SET sql = replace(sql, 'json_valid(payload) AND instr(payload, char(0)) = 0', 'printf(''%s'', payload) = payload')

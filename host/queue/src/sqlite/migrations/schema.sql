@@ -283,6 +283,10 @@ CREATE TABLE "jobs__steps" (
   aliases     TEXT,
   -- The step that contains this one. Empty: a patch from jobq 0.3.0, whose step is unknown.
   parent_step TEXT,
+  -- The turn of the latest outcome when the step first began, or 0. NULL: unknown.
+  begun_after INTEGER,
+  -- A JSON object with the paths that the step has changed in the sandbox's /tmp.
+  tmp_files   TEXT,
   PRIMARY KEY (seq, name)
 ) STRICT, WITHOUT ROWID;
 
@@ -350,14 +354,19 @@ CREATE TABLE "jobs__signals" (
   PRIMARY KEY (seq, name)
 ) STRICT;
 
--- Checks a new signal. One whose name the job has already received passes, and is then refused by the primary key.
--- A dead job accepts signals, because it may be retried.
+-- Checks a new signal. One that the job has already received passes, and is then refused by the primary key. json_each
+-- writes an array back without whitespace. A dead job accepts signals, because it may be retried.
 CREATE TRIGGER "jobs__check_signal" BEFORE INSERT ON "jobs__signals" BEGIN
   SELECT CASE
     WHEN NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = new.seq) THEN RAISE(ABORT, 'there is no such job')
+    WHEN EXISTS (SELECT 1 FROM "jobs__signals" AS first WHERE seq = new.seq AND name = new.name
+                 AND (SELECT value FROM json_each('[[' || first.value || ']]'))
+                   = (SELECT value FROM json_each('[[' || new.value || ']]')))
+      THEN NULL
     WHEN EXISTS (SELECT 1 FROM "jobs" WHERE seq = new.seq AND status IN ('completed', 'cancelled'))
       THEN RAISE(ABORT, 'the job has finished')
-    WHEN EXISTS (SELECT 1 FROM "jobs__signals" WHERE seq = new.seq AND name = new.name) THEN NULL
+    WHEN EXISTS (SELECT 1 FROM "jobs__signals" WHERE seq = new.seq AND name = new.name)
+      THEN RAISE(ABORT, 'the job already has this signal, with another value')
     WHEN EXISTS (SELECT 1 FROM "jobs__steps" WHERE seq = new.seq AND name = new.name AND waits_for = 'signal'
                  AND (finished_at IS NOT NULL OR deadline <= new.sent_at))
       THEN RAISE(ABORT, 'the wait for this signal has timed out')
@@ -379,6 +388,15 @@ END;
 
 CREATE TRIGGER "jobs__forget_signals" AFTER DELETE ON "jobs" BEGIN
   DELETE FROM "jobs__signals" WHERE seq = old.seq;
+END;
+
+-- The ids that handlers were given for follow-up jobs whose unique key was taken, each with the job that held the key.
+CREATE TABLE "jobs__aliases" (id TEXT PRIMARY KEY, seq INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+
+CREATE INDEX "jobs__aliased" ON "jobs__aliases" (seq);
+
+CREATE TRIGGER "jobs__forget_aliases" AFTER DELETE ON "jobs" WHEN coalesce(old.unique_key, old.next_key) IS NOT NULL BEGIN
+  DELETE FROM "jobs__aliases" WHERE seq = old.seq;
 END;
 
 -- The jobs whose history doesn't fit the code that last tried to run them. A row applies while its job is failed and has
@@ -674,7 +692,8 @@ CREATE TRIGGER "jobs__forget_changes" AFTER DELETE ON "jobs" BEGIN
   DELETE FROM "jobs__changes" WHERE seq = old.seq;
 END;
 
--- A deleted job also passes its key on, and marks the parents whose end it has acted on.
+-- A deleted job also passes its key on, and marks the parents whose end it has acted on. If it had completed, its
+-- children get any_end, because a missing parent would otherwise count as one that hasn't.
 CREATE TRIGGER "jobs__forget_dependencies" AFTER DELETE ON "jobs"
 WHEN EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = old.seq)
   OR EXISTS (SELECT 1 FROM "jobs__after" WHERE parent = old.seq)
@@ -685,5 +704,7 @@ BEGIN
   WHERE old.started_at IS NOT NULL AND +status IN ('dead', 'cancelled')
     AND seq IN (SELECT parent FROM "jobs__after" WHERE seq = old.seq AND state IN ('met', 'waived') AND NOT awaited);
   DELETE FROM "jobs__after" WHERE seq = old.seq;
+  UPDATE "jobs__after" SET any_end = 1, state = 'waiting'
+  WHERE old.status = 'completed' AND parent = old.seq AND state IN ('waiting', 'broken', 'waived');
   INSERT OR IGNORE INTO "jobs__changed_parents" (parent) VALUES (old.seq);
 END;

@@ -73,6 +73,7 @@ impl Application {
         match self.try_execute(&insert(now.as_millis().to_string()), &insert(format!("'{now}'"))).await {
             Ok(()) => Delivery::Delivered,
             Err(error) if error.contains("the job has finished") => Delivery::Finished(status),
+            Err(error) if error.contains("with another value") => Delivery::Conflict,
             Err(error) if error.contains("has timed out") => Delivery::TimedOut,
             Err(error) if error.to_lowercase().contains("unique constraint") => Delivery::Duplicate,
             Err(error) => panic!("{error}"),

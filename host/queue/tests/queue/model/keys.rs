@@ -96,7 +96,8 @@ impl Keys {
                 ensure!(is_addressed, "I27: the signal that was meant for {recipient} got the reply {reply:?}");
             }
             None => {
-                let is_accepted = matches!(reply, Some((_, Delivery::Delivered | Delivery::Duplicate)));
+                let is_accepted =
+                    matches!(reply, Some((_, Delivery::Delivered | Delivery::Duplicate | Delivery::Conflict)));
                 ensure!(!is_accepted, "I27: two jobs have the key and neither waits, but the reply is {reply:?}");
             }
         }

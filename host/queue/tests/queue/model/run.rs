@@ -357,7 +357,14 @@ impl Run {
                     let is_first = stored.iter().any(|step| step.name == name && step.is_open());
                     let has_failed = stored.iter().any(|step| step.name == name && step.error.is_some());
                     let jobs = self.new_jobs(specs, false);
-                    let finish = StepFinish { lease, name, value, follow_ups: jobs.clone(), holders: Vec::new() };
+                    let finish = StepFinish {
+                        lease,
+                        name,
+                        value,
+                        tmp_files: None,
+                        follow_ups: jobs.clone(),
+                        holders: Vec::new(),
+                    };
                     if self.noted(unless_cycle(store.finish_step(WriteContext::local(), finish).await)?).is_none()
                         || has_failed
                     {

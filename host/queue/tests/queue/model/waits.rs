@@ -46,8 +46,9 @@ impl Waits {
         let name = signal.name();
         let is_late = self.outcomes.contains_key(name) || self.is_past_deadline(name, now);
         let expected = match job.status {
+            _ if self.delivered.get(name).is_some_and(|first| first == signal.value()) => Delivery::Duplicate,
             status @ (Status::Completed | Status::Cancelled) => Delivery::Finished(status),
-            _ if self.delivered.contains_key(name) => Delivery::Duplicate,
+            _ if self.delivered.contains_key(name) => Delivery::Conflict,
             _ if is_late => Delivery::TimedOut,
             _ => Delivery::Delivered,
         };

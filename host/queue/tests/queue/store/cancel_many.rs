@@ -16,7 +16,7 @@ async fn cancel_many_does_what_cancel_does() {
     let from = vec![Status::Pending, Status::Running, Status::Failed];
     let references = jobs.iter().map(|(_, reference)| *reference).collect();
     let result = queue.store.cancel_many(WriteContext::local(), references, from, Cascade::Awaited).await.unwrap();
-    assert_eq!(result, BulkResult { moved: 3, gone: 0, key_taken: 0, no_step: 0 });
+    assert_eq!(result, BulkResult { moved: 3, gone: 0, key_taken: 0, no_step: 0, parent_failed: 0 });
     for (id, _) in &jobs {
         let stored = queue.job(id).await;
         assert_eq!((stored.status, stored.lease_until), (Status::Cancelled, None));
@@ -39,7 +39,7 @@ async fn jobs_that_left_the_given_states_or_were_deleted_are_skipped() {
         .cancel_many(WriteContext::local(), references, vec![Status::Pending], Cascade::Awaited)
         .await
         .unwrap();
-    assert_eq!(result, BulkResult { moved: 1, gone: 2, key_taken: 0, no_step: 0 });
+    assert_eq!(result, BulkResult { moved: 1, gone: 2, key_taken: 0, no_step: 0, parent_failed: 0 });
     assert_eq!(queue.job(&running.id).await.status, Status::Running);
     assert_eq!(queue.job(&waiting.id).await.status, Status::Cancelled);
     watch.are_unchanged(&queue).await;

@@ -345,3 +345,21 @@ async fn a_tenants_long_chain_does_not_hold_up_the_dependencies_of_others() {
     }
     assert_eq!(due_children(&queue).await, [child]);
 }
+
+#[test]
+async fn only_a_retry_by_id_runs_a_child_without_its_dead_parent() {
+    let queue = Queue::fresh();
+    let parent = queue.running().await;
+    let child = queue.add(after(&[&parent.id])).await;
+    queue.store.fail(WriteContext::local(), receipt(&parent), failure(Next::Dead)).await.unwrap();
+    assert!(queue.claim(1).await.is_empty());
+
+    let rows = vec![queue.job(&child).await.reference];
+    let bulk =
+        queue.store.retry_many(WriteContext::local(), rows, vec![Status::Cancelled], DropSteps::None).await.unwrap();
+    assert_eq!((bulk.moved, bulk.parent_failed), (0, 1));
+    assert!(!queue.store.relatives(&child).await.unwrap().lacks_parent);
+
+    queue.store.retry(WriteContext::local(), &child, DropSteps::None).await.unwrap();
+    assert!(queue.store.relatives(&child).await.unwrap().lacks_parent);
+}

@@ -52,6 +52,7 @@ mod select;
 mod shared_children;
 pub(crate) mod signals;
 mod snooze;
+mod stale_signals;
 mod step_failures;
 mod steps;
 mod tenants;

@@ -19,7 +19,7 @@ async fn retry_many_does_what_retry_does() {
         .retry_many(WriteContext::local(), references, vec![Status::Dead, Status::Cancelled], DropSteps::None)
         .await
         .unwrap();
-    assert_eq!(result, BulkResult { moved: 3, gone: 0, key_taken: 0, no_step: 0 });
+    assert_eq!(result, BulkResult { moved: 3, gone: 0, key_taken: 0, no_step: 0, parent_failed: 0 });
     for claimed in &jobs {
         let stored = queue.job(&claimed.id).await;
         assert_eq!((stored.status, stored.completed_at), (Status::Pending, None));
@@ -41,7 +41,7 @@ async fn jobs_that_left_the_given_states_or_were_deleted_are_skipped() {
         .retry_many(WriteContext::local(), references, vec![Status::Dead, Status::Completed], DropSteps::None)
         .await
         .unwrap();
-    assert_eq!(result, BulkResult { moved: 0, gone: 3, key_taken: 0, no_step: 0 });
+    assert_eq!(result, BulkResult { moved: 0, gone: 3, key_taken: 0, no_step: 0, parent_failed: 0 });
     assert_eq!(queue.all().await, before);
 }
 
@@ -59,7 +59,7 @@ async fn of_several_jobs_with_one_key_the_first_takes_it() {
         .retry_many(WriteContext::local(), references.clone(), vec![Status::Cancelled], DropSteps::None)
         .await
         .unwrap();
-    assert_eq!(result, BulkResult { moved: 1, gone: 0, key_taken: 2, no_step: 0 });
+    assert_eq!(result, BulkResult { moved: 1, gone: 0, key_taken: 2, no_step: 0, parent_failed: 0 });
     let states: Vec<Status> = queue.all().await.iter().rev().map(|job| job.status).collect();
     assert_eq!(states, [Status::Pending, Status::Cancelled, Status::Cancelled]);
 }

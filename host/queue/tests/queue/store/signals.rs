@@ -92,7 +92,8 @@ async fn an_early_signal_is_kept_and_the_first_one_wins() {
     let queue = Queue::fresh();
     let id = queue.add(job("work")).await;
     assert_eq!(send(&queue, &id, "go", "1").await, Delivery::Delivered);
-    assert_eq!(send(&queue, &id, "go", "2").await, Delivery::Duplicate);
+    assert_eq!(send(&queue, &id, "go", " 1 ").await, Delivery::Duplicate);
+    assert_eq!(send(&queue, &id, "go", "2").await, Delivery::Conflict);
     let job = queue.claim(1).await.remove(0);
     assert_eq!(wait(&queue, &job, Some(Duration::ZERO)).await, done(r#"{"signal":1}"#));
 }

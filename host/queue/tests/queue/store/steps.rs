@@ -22,6 +22,7 @@ pub(super) fn finished(claimed: &Claimed, name: &str, value: &[u8]) -> StepFinis
         lease: claimed.lease.clone(),
         name: name.to_owned(),
         value: value.to_vec(),
+        tmp_files: None,
         follow_ups: Vec::new(),
         holders: Vec::new(),
     }

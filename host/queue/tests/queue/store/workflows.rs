@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use jobq_queue::policy::race::{hanging_losers, is_left_behind};
 use jobq_queue::{
     AttemptFailure, Claimed, Dependency, Digest, DropSteps, Id, NewJob, Next, Outcome, Status, StepWrite, Waiting,
     WriteContext,
@@ -96,7 +97,7 @@ async fn a_stuck_job_keeps_its_attempt_and_is_woken_by_new_code() {
 }
 
 #[test]
-async fn the_marker_of_a_patch_is_stored_once_and_can_be_dropped() {
+async fn the_marker_of_a_patch_is_stored_once() {
     let queue = Queue::fresh();
     let claimed = queue.running().await;
     for _ in 0..2 {
@@ -105,9 +106,40 @@ async fn the_marker_of_a_patch_is_stored_once_and_can_be_dropped() {
     }
     let [marker] = queue.store.steps(&claimed.id).await.unwrap().try_into().unwrap();
     assert!(marker.is_patch());
+}
 
-    queue.store.drop_patches(WriteContext::local(), claimed.lease.clone(), vec![marker.name]).await.unwrap();
-    assert_eq!(queue.store.steps(&claimed.id).await.unwrap(), []);
+#[test]
+async fn the_id_of_a_follow_up_whose_key_was_taken_names_the_holder_until_that_is_deleted() {
+    let queue = Queue::fresh();
+    let holder = queue.add(keyed_child()).await;
+    let parent = queue.running().await;
+    let follow_ups = vec![NewJob { is_id_known: true, ..keyed_child() }, keyed_child()];
+    let [known, unknown] = [0, 1].map(|index| follow_ups[index].id.clone());
+    queue.store.complete(receipt(&parent), String::new(), follow_ups).await.unwrap();
+    assert_eq!(queue.store.alias(&known).await.unwrap(), Some(holder.clone()));
+    assert_eq!(queue.store.alias(&unknown).await.unwrap(), None);
+
+    let row = queue.job(&holder).await.reference;
+    queue.store.delete_many(WriteContext::local(), vec![row], vec![Status::Pending]).await.unwrap();
+    assert_eq!(queue.store.alias(&known).await.unwrap(), None);
+}
+
+#[test]
+async fn a_step_knows_which_outcomes_came_before_its_first_try() {
+    let queue = Queue::fresh();
+    let claimed = queue.running().await;
+    begin(&queue, &claimed, "fast", 0).await;
+    begin(&queue, &claimed, "slow", 1).await;
+    finish(&queue, &claimed, "fast", b"1").await;
+    let steps = queue.store.steps(&claimed.id).await.unwrap();
+    assert_eq!(hanging_losers(&steps, claimed.lease.token), [&steps[1]]);
+    assert!(!is_left_behind(&steps, &steps[1]));
+
+    begin(&queue, &claimed, "later", 2).await;
+    begin(&queue, &claimed, "slow", 1).await;
+    let steps = queue.store.steps(&claimed.id).await.unwrap();
+    assert!(is_left_behind(&steps, &steps[1]));
+    assert!(hanging_losers(&steps, claimed.lease.token).is_empty(), "`later` is running too");
 }
 
 #[test]

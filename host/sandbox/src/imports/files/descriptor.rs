@@ -1,11 +1,11 @@
 //! The descriptors of `wasi:filesystem`: the granted directories, their contents, `/tmp`, and an empty root directory.
 //!
 //! For a path outside every directory that it was given, a guest's libc returns "no such file" without asking the host.
-//! Giving the guest a root directory sends these calls to the host, which returns the same error and records the path
-//! for the log. The root is only a handle with no directory behind it, and so is `/tmp` until the guest uses it.
+//! Giving the guest a root directory sends these calls to the host, which denies them and records the path for the
+//! log. The root is only a handle with no directory behind it, and so is `/tmp` until the guest uses it.
 
 use wasmtime::component::{HasData, Resource};
-use wasmtime_wasi::filesystem::{Descriptor, WasiFilesystemCtxView};
+use wasmtime_wasi::filesystem::{Descriptor, OpenMode, WasiFilesystemCtxView};
 use wasmtime_wasi::p2::bindings::filesystem::preopens;
 use wasmtime_wasi::p2::bindings::filesystem::types::{
     Advice, DescriptorFlags, DescriptorStat, DescriptorType, DirectoryEntry, DirectoryEntryStream, ErrorCode, Filesize,
@@ -13,6 +13,7 @@ use wasmtime_wasi::p2::bindings::filesystem::types::{
 };
 use wasmtime_wasi::p2::{DynInputStream, DynOutputStream, FsError, FsResult};
 
+use super::append::Appending;
 use super::gate::FileGate;
 use super::listing::Listing;
 use super::open_dir::OpenDir;
@@ -24,14 +25,14 @@ use crate::grants::DirGrant;
 use crate::guest_path::is_dot;
 use crate::limits::Limits;
 use crate::limits::write::Charge;
-use crate::output::denials::{Access, Denials};
+use crate::output::denials::{Access, Denials, Ungranted};
 
 /// The fixed handle that the guest gets for the empty root directory. wasmtime-wasi's own handles never get this high,
 /// so they can't collide with it.
 const ROOT: u32 = u32::MAX;
 
 /// The handle that the guest gets for `/tmp`. It is fixed, because the directory isn't created until its first use.
-const TMP: u32 = u32::MAX - 1;
+pub(super) const TMP: u32 = u32::MAX - 1;
 
 /// The file system of one guest.
 pub(crate) struct Files<'a> {
@@ -65,7 +66,7 @@ impl Files<'_> {
     }
 
     /// Returns wasmtime-wasi's handle for `fd`. Creates `/tmp` on first use.
-    async fn real(&mut self, fd: Fd) -> FsResult<Fd> {
+    pub(super) async fn real(&mut self, fd: Fd) -> FsResult<Fd> {
         match (fd.rep(), *self.tmp) {
             (TMP, Some(real)) => Ok(Resource::new_borrow(real)),
             (TMP, None) => {
@@ -91,8 +92,10 @@ impl Files<'_> {
     pub(super) async fn dir_for(&mut self, access: Access, fd: Fd, path: &str) -> FsResult<Fd> {
         self.check_size(path, MAX_DEPTH)?;
         if is_root(&fd) {
-            self.denials.deny_path(access, path);
-            return Err(ErrorCode::NoEntry.into());
+            return Err(match self.denials.deny_path(access, path) {
+                Ungranted::Missing => ErrorCode::NoEntry.into(),
+                Ungranted::Denied => ErrorCode::Access.into(),
+            });
         }
         self.real(fd).await
     }
@@ -131,11 +134,24 @@ impl Files<'_> {
         Ok(Some(size))
     }
 
+    /// Records a file of `size` bytes that has been opened at `path` in `dir`, and locks it if it may be a database.
+    async fn note_granted_file(&mut self, dir: u32, path: &str, fd: &Fd, size: u64, how: OpenFlags) -> FsResult<()> {
+        let Descriptor::File(file) = self.inner.table.get(fd)? else { return Ok(()) };
+        let Some(dir) = self.gate.dir(dir).filter(|_| !self.gate.is_in_tmp(dir)) else { return Ok(()) };
+        let written = file.open_mode.contains(OpenMode::WRITE).then(|| dir.show(&self.denials.shown(path)));
+        let may_be_database = !how.intersects(OpenFlags::TRUNCATE | OpenFlags::EXCLUSIVE);
+        let lock = if may_be_database { self.gate.locks.take(file, size, &self.gate.threads).await? } else { None };
+        self.gate.opened_granted_file(fd.rep(), written, lock);
+        Ok(())
+    }
+
     /// Opens a stream that writes at `offset`, or appends if it is `None`.
     fn writer(&mut self, fd: Fd, offset: Option<Filesize>) -> FsResult<Resource<DynOutputStream>> {
         self.check_not_virtual(&fd)?;
         let meter = self.gate.meter(fd.rep());
         let is_device = self.gate.is_device(fd.rep());
+        let appending = self.gate.appending(fd.rep()).filter(|_| offset.is_none());
+        let _token = appending.map(Appending::append).transpose().map_err(FsError::trap)?;
         let position = self.gate.new_stream(fd.rep(), Direction::Write, offset.map_or(Place::End, Place::Offset));
         let stream = match offset {
             Some(offset) => self.inner.write_via_stream(fd, offset),
@@ -145,7 +161,7 @@ impl Files<'_> {
         if meter.is_none() && !is_device {
             return Err(ErrorCode::NotPermitted.into());
         }
-        let writer = FileWriter { inner, threads: self.gate.threads.clone(), meter, position, charge: None };
+        let writer = FileWriter { inner, threads: self.gate.threads.clone(), meter, position, charge: None, _token };
         Ok(self.inner.table.push::<DynOutputStream>(Box::new(writer))?)
     }
 }
@@ -283,8 +299,13 @@ impl HostDescriptor for Files<'_> {
                 status_change_timestamp: None,
             });
         }
+        let rep = fd.rep();
         let fd = self.real(fd).await?;
-        self.gate.threads.scope(self.inner.stat(fd)).await
+        let stat = self.gate.threads.scope(self.inner.stat(fd)).await?;
+        if let Some(appending) = self.gate.appending(rep) {
+            appending.stat(stat.size);
+        }
+        Ok(stat)
     }
 
     async fn stat_at(&mut self, fd: Fd, flags: PathFlags, path: String) -> FsResult<DescriptorStat> {
@@ -306,6 +327,7 @@ impl HostDescriptor for Files<'_> {
     ) -> FsResult<()> {
         let rep = fd.rep();
         let fd = self.dir_for(Access::Change, fd, &path).await?;
+        self.refuse_lost_file(rep, &path, false).await?;
         let set = self.gate.threads.scope(self.inner.set_times_at(fd, flags, path.clone(), accessed, modified)).await;
         self.record_if_denied(Access::Change, &[(rep, &path)], set)
     }
@@ -314,6 +336,7 @@ impl HostDescriptor for Files<'_> {
         let paths = [(fd.rep(), old.as_str()), (new_fd.rep(), new.as_str())];
         let fd = self.dir_for(Access::Change, fd, &old).await?;
         let new_fd = self.dir_for(Access::Change, new_fd, &new).await?;
+        self.refuse_lost_file(paths[0].0, &old, false).await?;
         let charge = self.gate.create().map_err(FsError::trap)?;
         let linked = self.gate.threads.scope(self.inner.link_at(fd, flags, old.clone(), new_fd, new.clone())).await;
         self.record_if_denied(Access::Change, &paths, refund_on_error(charge, linked))
@@ -337,6 +360,9 @@ impl HostDescriptor for Files<'_> {
         }
 
         let fd = self.dir_for(access, fd, &path).await?;
+        if !how.contains(OpenFlags::TRUNCATE) {
+            self.refuse_lost_file(rep, &path, false).await?;
+        }
         let size = self.size_before_open(fd.rep(), path_flags, &path).await?;
         let creates = size.is_none() && how.contains(OpenFlags::CREATE);
         let charge = if creates { self.gate.create().map_err(FsError::trap)? } else { None };
@@ -346,6 +372,7 @@ impl HostDescriptor for Files<'_> {
         if let Ok(file) = &opened {
             let size = if how.contains(OpenFlags::TRUNCATE) { 0 } else { size.unwrap_or(0) };
             self.gate.opened(rep, file.rep(), size);
+            self.note_granted_file(rep, &path, file, size, how).await?;
         }
         self.record_if_denied(access, &[(rep, &path)], opened)
     }
@@ -367,6 +394,9 @@ impl HostDescriptor for Files<'_> {
         let paths = [(fd.rep(), old.as_str()), (new_fd.rep(), new.as_str())];
         let fd = self.dir_for(Access::Change, fd, &old).await?;
         let new_fd = self.dir_for(Access::Change, new_fd, &new).await?;
+        if !self.gate.is_in_tmp(paths[1].0) {
+            self.refuse_lost_file(paths[0].0, &old, true).await?;
+        }
         // A rename is charged like a new entry, because the destination directory may grow while the source directory
         // doesn't shrink.
         let charge = self.gate.create().map_err(FsError::trap)?;
@@ -393,6 +423,9 @@ impl HostDescriptor for Files<'_> {
     fn read_via_stream(&mut self, fd: Fd, offset: Filesize) -> FsResult<Resource<DynInputStream>> {
         self.check_not_virtual(&fd)?;
         let Descriptor::File(file) = self.inner.table.get(&fd)? else { return Err(ErrorCode::IsDirectory.into()) };
+        if let Some(appending) = self.gate.appending(fd.rep()) {
+            appending.read(offset, file.open_mode.contains(OpenMode::WRITE)).map_err(FsError::trap)?;
+        }
         let inner = Some(open_stream(file, offset)?);
         let position = self.gate.new_stream(fd.rep(), Direction::Read, Place::Offset(offset));
         let _token = self.gate.reader_token(fd.rep());

@@ -11,9 +11,12 @@ use tokio::task::JoinHandle;
 use wasmtime_wasi::FsPerms;
 use wasmtime_wasi::filesystem::{Dir, OpenMode};
 
+use super::append::Appending;
 use super::builtin::Builtin;
+use super::database_lock::{DatabaseLock, DatabaseLocks};
 use super::open_dir::OpenDir;
 use super::position::{Direction, LastStream, Place, Position};
+use super::step_files::StepFiles;
 use super::system::{NoSystemFile, SystemFile};
 use super::tmp::{TMP, TmpDir, TmpDirs};
 use super::zones::Zones;
@@ -59,9 +62,11 @@ pub(crate) struct FileGate {
     readers: Arc<()>,
     /// The attempt's `/tmp`, or `None` until the guest uses it.
     tmp: Option<TmpDir>,
+    pub(crate) step_files: StepFiles,
+    pub(super) locks: DatabaseLocks,
 }
 
-/// Identifies a directory on the host, whatever its path.
+/// Identifies a file or directory on the host, whatever its path.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Inode {
     device: u64,
@@ -71,8 +76,11 @@ pub(crate) struct Inode {
 impl Inode {
     /// Follows symbolic links. This may block on the file system.
     pub(crate) fn at(path: &Path) -> io::Result<Self> {
-        let metadata = path.metadata()?;
-        Ok(Self { device: metadata.dev(), number: metadata.ino() })
+        Ok(Self::of(&path.metadata()?))
+    }
+
+    pub(super) fn of(metadata: &std::fs::Metadata) -> Self {
+        Self { device: metadata.dev(), number: metadata.ino() }
     }
 }
 
@@ -86,6 +94,11 @@ struct OpenFile {
     is_device: bool,
     is_preopened: bool,
     last_stream: LastStream,
+    /// `None` if the guest uses the streams directly, rather than through a C library.
+    appending: Option<Appending>,
+    /// The path of a granted file that is open for writing, as it is shown in errors.
+    written: Option<String>,
+    _lock: Option<Arc<DatabaseLock>>,
 }
 
 impl FileGate {
@@ -101,11 +114,14 @@ impl FileGate {
             open: BTreeMap::new(),
             readers: Arc::default(),
             tmp: None,
+            step_files: StepFiles::default(),
+            locks: DatabaseLocks::default(),
         }
     }
 
     /// Gives the next attempt of the instance its own `max_write`.
     pub(crate) fn start_attempt(&mut self) {
+        self.step_files = StepFiles::default();
         if let Some(budget) = &self.budget {
             budget.refill();
         }
@@ -215,7 +231,7 @@ impl FileGate {
     pub(crate) fn opened(&mut self, parent: u32, fd: u32, size: u64) {
         let dir = self.dir(parent).map(OpenDir::inner);
         let meter = self.new_meter(size).map(Arc::new);
-        self.open.insert(fd, OpenFile { dir, meter, ..OpenFile::default() });
+        self.open.insert(fd, OpenFile { dir, meter, appending: Some(Appending::default()), ..OpenFile::default() });
     }
 
     pub(crate) fn opened_system_file(&mut self, fd: u32, file: &SystemFile) {
@@ -224,6 +240,11 @@ impl FileGate {
 
     pub(crate) fn dir(&self, fd: u32) -> Option<&OpenDir> {
         self.open.get(&fd)?.dir.as_ref()
+    }
+
+    /// Whether `fd` is in the attempt's own `/tmp`.
+    pub(super) fn is_in_tmp(&self, fd: u32) -> bool {
+        self.tmp.is_some() && self.dir(fd).is_some_and(|dir| &*dir.mount == TMP)
     }
 
     pub(crate) fn meter(&self, fd: u32) -> Option<Arc<FileMeter>> {
@@ -243,10 +264,28 @@ impl FileGate {
         }
     }
 
+    pub(super) fn appending(&mut self, fd: u32) -> Option<&mut Appending> {
+        self.open.get_mut(&fd)?.appending.as_mut()
+    }
+
+    /// Records that `fd` is a regular file in a granted directory. `written` is its path if it is open for writing.
+    pub(super) fn opened_granted_file(&mut self, fd: u32, written: Option<String>, lock: Option<Arc<DatabaseLock>>) {
+        if let Some(file) = self.open.get_mut(&fd) {
+            file.written = written;
+            file._lock = lock;
+        }
+    }
+
+    /// Returns the path of a granted file that is open for writing, if there is one.
+    pub(crate) fn written_file(&self) -> Option<&str> {
+        self.open.values().find_map(|file| file.written.as_deref())
+    }
+
     /// Makes the position of the next stream of `fd` independent of the previous stream's.
     pub(crate) fn unpair_streams(&mut self, fd: u32) {
         if let Some(file) = self.open.get_mut(&fd) {
             file.last_stream = LastStream::default();
+            file.appending = None;
         }
     }
 

@@ -82,26 +82,27 @@ impl Position {
 
 /// The stream that was last opened on a descriptor.
 #[derive(Default)]
-pub(super) struct LastStream(Option<(Direction, Weak<Cursor>)>);
+pub(super) struct LastStream(Option<(Direction, Place, Weak<Cursor>)>);
 
 impl LastStream {
     /// Returns the position of a new stream. It is paired with the last stream if that is still open, has the other
-    /// direction, and stopped where the new one starts. That is how a C library opens its second stream.
+    /// direction, and stands where the new one starts. That is how a C library opens its second stream.
     pub(super) fn follow(&mut self, direction: Direction, place: Place) -> Position {
         let mut position = Position::independent(place);
-        if let Some((last_direction, cursor)) = &self.0
+        if let Some((last_direction, opened_at, cursor)) = &self.0
             && *last_direction != direction
             && let Some(cursor) = cursor.upgrade()
         {
             let mut stopped_at = cursor.lock();
-            if stopped_at.is_some_and(|stop| stop == place || stop == Place::End || place == Place::End) {
+            let stop = stopped_at.unwrap_or(*opened_at);
+            if stop == place || stop == Place::End || place == Place::End {
                 if place != Place::End {
                     *stopped_at = Some(place);
                 }
                 position.cursor = Arc::clone(&cursor);
             }
         }
-        self.0 = Some((direction, Arc::downgrade(&position.cursor)));
+        self.0 = Some((direction, place, Arc::downgrade(&position.cursor)));
         position
     }
 }
@@ -112,7 +113,7 @@ mod tests {
 
     #[test]
     fn streams_that_were_opened_for_different_purposes_are_independent() {
-        for (read_first, write_at) in [(None, 0), (Some(4), 0), (Some(4), 8)] {
+        for (read_first, write_at) in [(None, 8), (Some(4), 0), (Some(4), 8)] {
             let mut last = LastStream::default();
             let mut reader = last.follow(Direction::Read, Place::Offset(0));
             if let Some(len) = read_first {

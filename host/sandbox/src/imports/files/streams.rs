@@ -102,6 +102,8 @@ pub(super) struct FileWriter {
     pub(super) position: Position,
     /// The charge for the latest write, which may still be in progress.
     pub(super) charge: Option<Charge>,
+    /// See [`Appending::append`](super::append::Appending::append).
+    pub(super) _token: Option<Arc<()>>,
 }
 
 #[async_trait]

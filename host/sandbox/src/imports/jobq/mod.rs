@@ -5,7 +5,7 @@ mod workflow;
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::attempt::outcome::EarlyReturn;
+use crate::attempt::outcome::{EarlyReturn, GuestOutcome};
 use crate::attempt::state::Host;
 use crate::bindings::jobq::handler::context::Host as Context;
 use crate::bindings::jobq::handler::log::{Host as Log, Level};
@@ -14,6 +14,7 @@ use crate::bindings::jobq::handler::reuse::{Host as Reuse, Reason};
 use crate::bindings::jobq::handler::types::JobError;
 use crate::reuse::discard::Discard;
 use crate::services::follow_ups::{FollowUp, FollowUpError, Owner};
+use crate::services::steps::StepLimits;
 
 impl Log for Host {
     fn write(&mut self, level: Level, message: String) -> wasmtime::Result<()> {
@@ -66,8 +67,14 @@ impl Context for Host {
         Ok(self.attempt.limits.fuel)
     }
 
-    fn returned(&mut self, result: String) -> wasmtime::Result<()> {
-        self.attempt.returned = Some(Ok(result));
+    fn withhold_result(&mut self, reason: String) -> wasmtime::Result<()> {
+        let (reason, _) = self.attempt.output.secrets().redact_truncated(reason, StepLimits::MESSAGE);
+        self.attempt.withheld = Some(GuestOutcome::withheld(&reason));
+        Ok(())
+    }
+
+    fn returned(&mut self, _result: String) -> wasmtime::Result<()> {
+        self.attempt.returned = Some(Ok(()));
         Ok(())
     }
 }

@@ -1,5 +1,6 @@
 //! The host's side of the `workflow` interface: durable steps, sleeps and waits.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::attempt::outcome::EarlyReturn;
@@ -7,6 +8,7 @@ use crate::attempt::state::Host;
 use crate::bindings::jobq::handler::types::JobError;
 use crate::bindings::jobq::handler::workflow as wit;
 use crate::bindings::jobq::handler::workflow::{FinalStatus as WitStatus, FinishedJob};
+use crate::services::replay::Change;
 use crate::services::steps::{Begin, Refusal, StepFailure, StepRetry, StepState, Wait, WaitFor, WaitMode, Waited};
 use crate::services::waits::{AwaitedJob, FinalStatus, FirstWait, WaitOutcome};
 
@@ -14,11 +16,19 @@ impl wit::Host for Host {
     async fn begin(&mut self, name: String, parent: Option<String>, once: bool) -> wasmtime::Result<wit::StepState> {
         let step = Begin { name: &name, parent: parent.as_deref(), is_once: once };
         let standing = self.standing();
-        Ok(self.attempt.steps.begin(step, standing).await?.into())
+        let state = self.attempt.steps.begin(step, standing).await?;
+        if let StepState::Open { .. } = state {
+            self.files().begin_step(&name).await;
+        } else if let Some(changes) = self.attempt.steps.tmp_files(&name) {
+            self.files().replay_step(&name, &changes).await?;
+        }
+        Ok(state.into())
     }
 
     async fn finish(&mut self, name: String, value: Vec<u8>) -> wasmtime::Result<()> {
-        Ok(self.attempt.steps.finish(&name, value).await?)
+        let output = Arc::clone(&self.attempt.output);
+        let tmp_files = self.files().finish_step(&name, output.secrets()).await;
+        Ok(self.attempt.steps.finish(&name, value, tmp_files).await?)
     }
 
     async fn fail(
@@ -28,6 +38,7 @@ impl wit::Host for Host {
         retry: wit::Retry,
         tries: Option<u32>,
     ) -> wasmtime::Result<Option<wit::Failure>> {
+        self.files().fail_step(&name);
         let stored = self.attempt.steps.fail(&name, failure.into(), retry.into(), tries).await?;
         Ok(stored.map(wit::Failure::from))
     }
@@ -41,7 +52,12 @@ impl wit::Host for Host {
     }
 
     async fn patched(&mut self, id: String, parent: Option<String>) -> wasmtime::Result<bool> {
-        Ok(self.attempt.steps.patched(&id, parent.as_deref()).await?)
+        Ok(self.attempt.steps.patched(Change { id: &id, parent: parent.as_deref(), is_retired: false }).await?)
+    }
+
+    async fn retire_patch(&mut self, id: String, parent: Option<String>) -> wasmtime::Result<()> {
+        self.attempt.steps.patched(Change { id: &id, parent: parent.as_deref(), is_retired: true }).await?;
+        Ok(())
     }
 
     async fn abort(&mut self, message: String) -> wasmtime::Result<()> {
@@ -65,6 +81,7 @@ impl wit::Host for Host {
             self.attempt.output.log("info", format!("skipped the remaining {left} of sleep `{}`", waits[index].name));
             return Ok(FirstWait { index, outcome: WaitOutcome::Elapsed }.into());
         }
+        self.attempt.is_suspended = true;
         Err(EarlyReturn(JobError::Snooze(super::millis(delay))).into())
     }
 

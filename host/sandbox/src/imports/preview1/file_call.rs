@@ -10,7 +10,7 @@ use crate::guest_path::is_dot;
 use crate::imports::files::path::{MAX_DEPTH, MAX_LINK_DEPTH, MAX_PATH, is_too_long};
 use crate::imports::files::system::SystemFile;
 use crate::limits::write::{Charge, WriteRefused};
-use crate::output::denials::Access;
+use crate::output::denials::{Access, Ungranted};
 
 /// The maximum number of buffers to search for a non-empty one. The value is `IOV_MAX` on Linux.
 ///
@@ -174,7 +174,11 @@ impl<'a> FileCall<'a> {
             Effect::Symlink { target } => check_size(host, memory, target, MAX_LINK_DEPTH)?,
             Effect::Renumber { from, to } => occupy_target(host.preview1(), from, to).await?,
             Effect::SetTimes { fd } if host.files.is_device(fd) => return Err(Errno::Perm.into()),
-            Effect::List { fd } if host.builtin_dirs.is_root(fd) => host.attempt.denials.deny_path(Access::List, "."),
+            Effect::List { fd } if host.builtin_dirs.is_root(fd) => {
+                if host.attempt.denials.deny_path(Access::List, ".") == Ungranted::Denied {
+                    return Err(Errno::Acces.into());
+                }
+            }
             _ => {}
         }
 
@@ -185,8 +189,10 @@ impl<'a> FileCall<'a> {
                 if matches!(self.effect, Effect::Stat { .. }) && is_dot(&text) {
                     continue;
                 }
-                host.attempt.denials.deny_path(self.effect.access(), &text);
-                return Err(Errno::Noent.into());
+                return Err(match host.attempt.denials.deny_path(self.effect.access(), &text) {
+                    Ungranted::Missing => Errno::Noent.into(),
+                    Ungranted::Denied => Errno::Acces.into(),
+                });
             }
             if let Effect::Open { follow, .. } = self.effect {
                 self.size = size_before_open(host, memory, *path, follow).await?;

@@ -8,13 +8,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, ready};
-use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::{Buf, Bytes};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::io::ReadBuf;
-use tokio::time::timeout;
 use tokio_rustls::client::TlsStream;
 use wasmtime_wasi::p2::{InputStream, OutputStream, Pollable, StreamError, StreamResult};
 
@@ -30,9 +28,6 @@ const MAX_READ: usize = 16 << 10;
 
 /// The maximum number of bytes that the guest may write at once.
 const MAX_WRITE: usize = 64 << 10;
-
-/// How long closing an output stream waits for unsent data to reach the socket.
-const LINGER: Duration = Duration::from_secs(5);
 
 /// A guest's TCP connection, with at most one buffered chunk in each direction.
 pub(super) struct Connection {
@@ -194,7 +189,7 @@ impl Connection {
     }
 
     /// Returns `Ready` once everything that the guest wrote has been sent, or sending has failed.
-    fn poll_sent(&mut self) -> Poll<()> {
+    pub(super) fn poll_sent(&mut self) -> Poll<()> {
         if !matches!(self.sending, Direction::Open | Direction::Closing) {
             return Poll::Ready(());
         }
@@ -234,6 +229,11 @@ impl Connection {
         self.unsent = bytes;
         _ = self.poll_sent();
         self.check_sending()
+    }
+
+    /// Returns why sending has failed, if it has.
+    pub(super) fn send_failure(&self) -> Option<String> {
+        if let Direction::Failed(error) = &self.sending { Some(error.to_string()) } else { None }
     }
 
     /// Fails both directions. Otherwise a read could wait for the response to bytes that were never sent, or a write for
@@ -297,6 +297,8 @@ impl Reader {
 
 impl Writer {
     pub(super) fn of(connection: &Arc<Mutex<Connection>>) -> Self {
+        let shared = Arc::clone(&connection.lock().shared);
+        shared.unsent.watch(connection);
         Self(Share::of(connection))
     }
 }
@@ -349,8 +351,11 @@ impl OutputStream for Writer {
         connection.check_sending().map(|()| MAX_WRITE)
     }
 
-    /// Gives unsent data up to `LINGER` to reach the socket. wasmtime-wasi calls this when the guest drops the stream.
+    /// Lets unsent bytes go on without the guest. wasmtime-wasi calls this when the guest drops the stream.
     async fn cancel(&mut self) {
-        _ = timeout(LINGER, self.ready()).await;
+        if self.0.lock().poll_sent().is_pending() {
+            let shared = Arc::clone(&self.0.lock().shared);
+            shared.unsent.send_in_background(&self.0.connection);
+        }
     }
 }

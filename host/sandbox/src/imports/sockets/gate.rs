@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use wasmtime_wasi::p2::bindings::sockets::network::ErrorCode;
 
 use super::policy::TcpPolicy;
+use super::unsent::Unsent;
 use crate::grants::tcp::TcpGrant;
 use crate::grants::{Grants, SocketBuffers};
 use crate::imports::network::{Network, OWN_ADDRESS};
@@ -42,6 +43,7 @@ pub(super) struct Shared {
     transferred: AtomicUsize,
     /// The estimated host memory of the certificate authorities that the guest has supplied for open connections.
     pub(super) roots_bytes: AtomicUsize,
+    pub(super) unsent: Unsent,
 }
 
 impl SocketGate {
@@ -59,6 +61,7 @@ impl SocketGate {
             max_transfer: limits.max_transfer,
             transferred: AtomicUsize::new(0),
             roots_bytes: AtomicUsize::new(0),
+            unsent: Unsent::default(),
         };
         let policy = TcpPolicy::new(grants, job_type.to_owned());
         Self { policy, shared: Arc::new(shared), open: Arc::default(), opened: 0 }
@@ -89,6 +92,21 @@ impl SocketGate {
     /// Returns whether at most half of `MAX_OPEN` connections are open, so that the next attempt can open the rest.
     pub(crate) fn has_room(&self) -> bool {
         self.open.count() <= MAX_OPEN / 2
+    }
+
+    pub(crate) fn network(&self) -> Arc<Network> {
+        Arc::clone(&self.shared.network)
+    }
+
+    /// Waits until everything that the guest has written is sent. Fails with a description of what was lost.
+    pub(crate) fn finish_sending(&self) -> impl Future<Output = Result<(), String>> + use<> {
+        let shared = Arc::clone(&self.shared);
+        async move { shared.unsent.finish().await }
+    }
+
+    /// Returns a peer that hasn't been sent everything yet.
+    pub(crate) fn slow_peer(&self) -> Option<String> {
+        self.shared.unsent.pending().first().map(|connection| connection.lock().peer.to_string())
     }
 
     /// Logs the connections that are still open. Call it when the attempt has timed out, because they may be the
@@ -125,6 +143,12 @@ impl SocketGate {
         };
         self.opened += 1;
         Ok((peer, open))
+    }
+}
+
+impl Drop for SocketGate {
+    fn drop(&mut self) {
+        self.shared.unsent.abandon();
     }
 }
 

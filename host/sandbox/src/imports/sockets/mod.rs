@@ -15,6 +15,7 @@ mod lookup;
 mod policy;
 mod socket;
 mod transport;
+mod unsent;
 mod upgrade;
 
 use wasmtime::component::{HasData, Linker, Resource};

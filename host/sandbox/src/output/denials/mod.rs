@@ -10,6 +10,7 @@ mod reason;
 use std::net::IpAddr;
 
 pub(crate) use self::access::Access;
+use self::probe::Surroundings;
 use self::reason::Reason;
 use super::Output;
 use crate::attempt::call::Kind;
@@ -36,9 +37,7 @@ const PYTHON_IMPORT_ERRORS: [&str; 2] = ["No module named", "unknown encoding"];
 pub(crate) struct Denials {
     /// The secrets to redact from a path before it is normalised and truncated, which could leave part of one.
     secrets: Secrets,
-    /// The guest paths of the granted directories.
-    granted: Vec<String>,
-    is_program: bool,
+    surroundings: Surroundings,
     pub(crate) is_deployed: bool,
     /// See [`Grants::restored_by`].
     restored_by: Option<&'static str>,
@@ -52,6 +51,15 @@ pub(crate) struct Denials {
     python_module: Option<String>,
 }
 
+/// What a guest is told about a path outside its grants.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Ungranted {
+    /// That it doesn't exist. Only a probe is told so, because a handler may take a missing file for work that is done.
+    Missing,
+    /// That it has no permission.
+    Denied,
+}
+
 /// The first operation that was denied for a given [`Reason`].
 struct FileDenial {
     operation: String,
@@ -61,24 +69,28 @@ struct FileDenial {
 impl Denials {
     pub(crate) fn new(grants: &Grants, kind: Kind) -> Self {
         let granted = grants.dirs.iter().map(|dir| dir.guest.clone()).collect();
+        let home = grants.env.iter().find(|(name, _)| *name == "HOME").map(|(_, home)| guest_path::join("/", home));
         Self {
             secrets: grants.secrets.clone(),
-            granted,
-            is_program: kind == Kind::Program,
+            surroundings: Surroundings { granted, home, is_program: kind == Kind::Program },
             is_deployed: grants.is_deployed(),
             restored_by: grants.restored_by,
             ..Self::default()
         }
     }
 
-    /// Records that `path`, which is relative to the root, is in no granted directory. Probes aren't recorded.
-    pub(crate) fn deny_path(&mut self, access: Access, path: &str) {
+    /// Records that `path`, which is relative to the root, is in no granted directory, and returns what to tell the
+    /// guest. Probes aren't recorded.
+    pub(crate) fn deny_path(&mut self, access: Access, path: &str) -> Ungranted {
         let path = guest_path::join("/", &self.shown(path));
-        if !probe::is_probe(access, &path, &self.granted, self.is_program) {
+        if !probe::is_probe(access, &path, &self.surroundings) {
             self.add(access, access.describe(&path), Reason::outside_grants(access, &path));
-        } else if probe::is_python_module(&path) {
+            return Ungranted::Denied;
+        }
+        if probe::is_python_module(&path) {
             self.python_module.get_or_insert(path);
         }
+        Ungranted::Missing
     }
 
     /// Records that the file system didn't permit a call with these `paths`, each with the directory that it starts in.
@@ -135,7 +147,7 @@ impl Denials {
     }
 
     /// Redacts and truncates `path` for the log.
-    fn shown(&self, path: &str) -> String {
+    pub(crate) fn shown(&self, path: &str) -> String {
         let (path, cut) = self.secrets.redact_truncated(path.to_owned(), MAX_PATH);
         if cut > 0 { format!("{path}…") } else { path }
     }

@@ -1,17 +1,17 @@
 //! Distinguishes a handler's own file operations from the probes of its runtime.
 //!
 //! Runtimes and libraries look for optional files, such as MIME tables, settings and the sources for a traceback, and
-//! work without them. Reporting these would flag every job, and advise grants that nobody needs. Not every failed
-//! lookup is a probe, though: `shutil.rmtree` and Go's `filepath.Glob` give up after one, without listing or deleting.
+//! work without them. Such a file has to look missing, and reporting it would flag every job. Not every failed lookup
+//! is a probe, though: `shutil.rmtree` and Go's `filepath.Glob` give up after one, without listing or deleting.
 
 use std::path::Path;
 
 use super::access::Access;
 use crate::guest_path::{is_in_any, relative};
 
-/// The directories of Linux and macOS in which runtimes and libraries look for optional files, such as the socket
-/// of a local server.
-const SYSTEM_DIRS: [&str; 15] = [
+/// The directories of Linux, macOS and Android in which runtimes and libraries look for optional files, such as the
+/// socket of a local server.
+const SYSTEM_DIRS: [&str; 18] = [
     "/bin",
     "/dev",
     "/etc",
@@ -27,6 +27,9 @@ const SYSTEM_DIRS: [&str; 15] = [
     "/Library",
     "/Network/Library",
     "/System",
+    "/apex",
+    "/data/misc",
+    "/system",
 ];
 
 /// The directories below [`SYSTEM_DIRS`] in which applications keep their own files.
@@ -43,17 +46,30 @@ const RUNTIME_FILES: [&str; 4] = ["pybuilddir.txt", "pyvenv.cfg", "Setup.local",
 /// The extensions of the files that interpreters look for to import a module or print a traceback.
 const SOURCE_EXTENSIONS: [&str; 5] = ["_pth", "py", "pyc", "rb", "so"];
 
-/// Whether a failed `access` to the absolute `path` is only a probe. `granted` holds the guest paths of the type's
-/// grants.
-pub(super) fn is_probe(access: Access, path: &str, granted: &[String], is_program: bool) -> bool {
+/// Where libraries look for a user's settings without `HOME`. They get an empty path, or leave `~` as it is.
+const DEFAULT_HOMES: [&str; 2] = ["/", "/~"];
+
+/// What decides where a guest's runtime looks.
+#[derive(Default)]
+pub(super) struct Surroundings {
+    /// The guest paths of the granted directories.
+    pub(super) granted: Vec<String>,
+    /// The variable `HOME`.
+    pub(super) home: Option<String>,
+    pub(super) is_program: bool,
+}
+
+/// Whether a failed `access` to the absolute `path` is only a probe.
+pub(super) fn is_probe(access: Access, path: &str, Surroundings { granted, home, is_program }: &Surroundings) -> bool {
     // Resolving a path, or creating a directory with its parents, visits each directory on the way to a grant.
     let leads_to_grant = granted.iter().any(|grant| relative(grant, path).is_some());
     let is_in = |dirs: &[&str]| is_in_any(path, dirs) && !is_in_any(path, &APPLICATION_DIRS);
     match access {
-        Access::Lookup => path == "/" || leads_to_grant || is_in(&SYSTEM_DIRS) || is_optional_file(path),
+        Access::Lookup if path == "/" || leads_to_grant => true,
+        Access::Lookup => is_in(&SYSTEM_DIRS) || is_user_setting(path, home.as_deref()) || is_runtime_file(path),
         // Build tools list every directory above their input, up to the root, to find their settings. A handler that
         // lists the root has more likely used a relative pattern, such as `*.csv`.
-        Access::List if path == "/" => is_program && leads_to_grant,
+        Access::List if path == "/" => *is_program && leads_to_grant,
         Access::List => is_in(&SEARCHED_DIRS) || is_python_module(path),
         Access::CreateDir => path == "/" || leads_to_grant,
         // Opening the terminal is how a program finds out whether it has one.
@@ -61,13 +77,16 @@ pub(super) fn is_probe(access: Access, path: &str, granted: &[String], is_progra
     }
 }
 
-fn is_optional_file(path: &str) -> bool {
+/// Whether `path` is, or is inside, a hidden entry of the home directory.
+fn is_user_setting(path: &str, home: Option<&str>) -> bool {
+    DEFAULT_HOMES.into_iter().chain(home).any(|home| relative(path, home).is_some_and(|inner| inner.starts_with('.')))
+}
+
+fn is_runtime_file(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or_default();
     let extension = Path::new(name).extension().and_then(|extension| extension.to_str()).unwrap_or_default();
-    // Hidden files usually hold user settings. Python uses names such as `<string>` for code that has no file.
-    let is_hidden = path.contains("/.");
-    is_hidden
-        || name.starts_with('<')
+    // Python uses names such as `<string>` for code that has no file.
+    name.starts_with('<')
         || RUNTIME_FILES.contains(&name)
         || SOURCE_EXTENSIONS.contains(&extension)
         || is_python_module(path)
@@ -96,6 +115,11 @@ pub(super) fn is_bytecode_cache(path: &str) -> bool {
 mod tests {
     use super::*;
 
+    fn guest(granted: &[&str], is_program: bool) -> Surroundings {
+        let granted = granted.iter().map(|dir| (*dir).to_owned()).collect();
+        Surroundings { granted, home: Some("/home/ana".to_owned()), is_program }
+    }
+
     #[test]
     fn what_runtimes_look_for_is_a_probe() {
         for (access, path) in [
@@ -107,6 +131,8 @@ mod tests {
             (Access::Lookup, "/private/tmp"),
             (Access::Lookup, "/opt/go/lib/time/zoneinfo.zip"),
             (Access::Lookup, "/home/ana/.aws/config"),
+            (Access::Lookup, "/.pgpass"),
+            (Access::Lookup, "/data/misc/zoneinfo/current/tzdata"),
             (Access::Lookup, "/build/app/handler.py"),
             (Access::Lookup, "/<string>"),
             (Access::Lookup, "/srv"),
@@ -115,7 +141,7 @@ mod tests {
             (Access::List, "/usr/lib/python3.14"),
             (Access::List, "/0"),
         ] {
-            assert!(is_probe(access, path, &["/srv/out".to_owned()], true), "{path}");
+            assert!(is_probe(access, path, &guest(&["/srv/out"], true)), "{path}");
         }
     }
 
@@ -124,6 +150,7 @@ mod tests {
         for (access, path) in [
             (Access::Lookup, "/data"),
             (Access::Lookup, "/srv/in/users.csv"),
+            (Access::Lookup, "/data/.trash/7"),
             (Access::Lookup, "/library/a"),
             (Access::Lookup, "/private/report.csv"),
             (Access::Lookup, "/run/secrets/token"),
@@ -138,10 +165,10 @@ mod tests {
             (Access::Change, "/etc/app.conf"),
             (Access::Change, "/data/.lock"),
         ] {
-            assert!(!is_probe(access, path, &["/srv/out".to_owned()], true), "{path}");
+            assert!(!is_probe(access, path, &guest(&["/srv/out"], true)), "{path}");
         }
-        assert!(!is_probe(Access::List, "/", &[], true));
-        assert!(!is_probe(Access::List, "/", &["/srv/out".to_owned()], false));
+        assert!(!is_probe(Access::List, "/", &guest(&[], true)));
+        assert!(!is_probe(Access::List, "/", &guest(&["/srv/out"], false)));
     }
 
     #[test]

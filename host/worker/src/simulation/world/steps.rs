@@ -97,8 +97,14 @@ impl World<'_> {
             }
             StepOperation::Finish => {
                 let value = bytes(lease.token);
-                let finish =
-                    StepFinish { lease: lease.clone(), name, value, follow_ups: Vec::new(), holders: Vec::new() };
+                let finish = StepFinish {
+                    lease: lease.clone(),
+                    name,
+                    value,
+                    tmp_files: None,
+                    follow_ups: Vec::new(),
+                    holders: Vec::new(),
+                };
                 let written = self.table.finish_step(finish, now).unwrap();
                 if written == StepWrite::Done {
                     self.check_recorded(lease, *step)?;
