@@ -11,6 +11,8 @@ type call struct {
 	// parent is the step that contains the call, or empty.
 	parent  string
 	options stepOptions
+	// isRetired tells a call of RetirePatch from one of Patched.
+	isRetired bool
 	// waits holds the waits that the handler passed, or the backoff of a step.
 	waits []Wait
 

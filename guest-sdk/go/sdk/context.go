@@ -52,6 +52,18 @@ var _ context.Context = (*Context)(nil)
 // bindings call it; handlers don't.
 func (ctx *Context) Settle() { ctx.scheduler.end() }
 
+// CheckAbandoned returns a fatal error if the handler has returned without waiting for a goroutine's step.
+// Attempt and the bindings call it once all goroutines are blocked; handlers don't.
+func (ctx *Context) CheckAbandoned() error {
+	s := ctx.scheduler
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.abandonedCall == "" {
+		return nil
+	}
+	return Fatal("%s hadn't begun when the handler returned; wait for the goroutine that calls it", s.abandonedCall)
+}
+
 // End makes the context done, and refuses further steps and waits. Attempt and the bindings call it; handlers don't.
 func (ctx *Context) End() {
 	ctx.hasEnded.Store(true)

@@ -48,7 +48,6 @@ type Fake struct {
 	mutex    sync.Mutex
 	enqueued int
 	begun    map[string]*fakeStep
-	patches  map[string]bool
 	waits    fakeWaits
 	// history holds the names of the steps and waits, in the order in which they ended.
 	history []string
@@ -84,6 +83,12 @@ func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload 
 		contexts <- ctx
 		handled.result, handled.err = handle(ctx, payload)
 		ctx.Settle()
+		if handled.err == nil {
+			// A goroutine that has only just started may yet reach a step.
+			host.AwaitIdle()
+			ctx.Settle()
+			handled.err = ctx.CheckAbandoned()
+		}
 		handled.returned = true
 	}()
 

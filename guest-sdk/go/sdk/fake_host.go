@@ -27,6 +27,8 @@ type fakeHost struct {
 	used map[string]bool
 	// postponed holds the steps whose next try has to wait for the next attempt, because they contain steps.
 	postponed map[string]bool
+	// patches holds this attempt's answers to Patched.
+	patches map[string]bool
 	// followUps is the number of jobs that this attempt has enqueued.
 	followUps int
 	// uncommitted holds the jobs of each open step, and under "" those of the attempt.
@@ -125,6 +127,10 @@ func (host *fakeHost) EnqueueIn(step string, job FollowUp) (string, error) {
 func (host *fakeHost) Warn(message string) {
 	defer host.lock()()
 	host.Warnings = append(host.Warnings, message)
+}
+
+func (host *fakeHost) WithholdResult(reason string) {
+	host.Warn("the result is withheld, because " + reason)
 }
 
 // lock locks the Fake and returns the function that unlocks it. If the attempt has ended, it ends the goroutine

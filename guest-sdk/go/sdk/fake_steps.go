@@ -3,7 +3,6 @@ package jobq
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,8 @@ import (
 const (
 	maxStepName    = 128
 	maxStepValue   = 512 << 10
+	maxStepsTotal  = 16 << 20
+	maxSteps       = 1000
 	maxStepMessage = 1 << 10
 	minSnooze      = 100 * time.Millisecond
 )
@@ -20,15 +21,30 @@ const (
 // fakeBackoff is the backoff of the fake job's type.
 const fakeBackoff = time.Second
 
+type fakeKind uint8
+
+const (
+	// presetKind is a value that the test has supplied, which fits a step or a wait.
+	presetKind fakeKind = iota
+	stepKind
+	waitKind
+	// patchKind is the marker of a patch, which a replay must reach.
+	patchKind
+	retiredPatchKind
+)
+
 // fakeStep is a step or wait that an attempt has begun. Its value is in Fake.Steps.
 type fakeStep struct {
+	kind        fakeKind
 	parent      string
 	failedTries uint32
 	// nextTryMs is when the next try is due, in milliseconds since the Unix epoch.
 	nextTryMs int64
-	// isOpenOnce says that a try that must not be repeated has begun and not ended.
-	isOpenOnce bool
-	failure    *StepFailure
+	// isOnce says that the latest try must not be repeated.
+	isOnce bool
+	// openTries counts the tries that have begun and not ended.
+	openTries int
+	failure   *StepFailure
 	// isFollowed says that a step or wait with the same parent was first begun after the failure.
 	isFollowed bool
 }
@@ -40,7 +56,7 @@ func (fake *Fake) RetryJob() {
 	defer fake.mutex.Unlock()
 	for name, step := range fake.begun {
 		if step.failure != nil && !step.isFollowed {
-			fake.begun[name] = &fakeStep{parent: step.parent}
+			fake.begun[name] = &fakeStep{kind: step.kind, parent: step.parent}
 			fake.history = slices.DeleteFunc(fake.history, func(ended string) bool { return ended == name })
 		}
 	}
@@ -49,23 +65,23 @@ func (fake *Fake) RetryJob() {
 func (host *fakeHost) BeginStep(name, parent string, isOnce bool) StepState {
 	defer host.lock()()
 	host.reachUnused(name)
-	if parent != "" && host.begun[parent].isOpenOnce {
-		host.refuse(name, "a step that runs only once can't contain steps")
-	}
+	host.checkParent(name, parent)
+	host.refuseKind(name, waitKind)
 	if outcome, ok := host.outcome(name); ok {
 		host.used[name] = true
 		return outcome
 	}
 	host.checkHistory(parent)
-	step := host.record(name, parent)
+	step := host.record(name, parent, stepKind)
 	if host.nowMs() < step.nextTryMs {
 		return StepState{Kind: StepBackoff}
 	}
-	if step.isOpenOnce && isOnce {
+	if isOnce && step.openTries > 0 {
 		host.stop(Fatal("step `%s` was interrupted in an earlier attempt, may have had its effects, and must not be "+
 			"repeated; if it had none, `jobq retry ID --from %s` runs it again", name, name))
 	}
-	step.isOpenOnce = isOnce
+	step.isOnce = isOnce
+	step.openTries++
 	host.used[name] = true
 	return StepState{Kind: StepOpen}
 }
@@ -83,7 +99,7 @@ func (host *fakeHost) FailStep(name string, failure StepFailure, retry Answer, t
 	defer host.lock()()
 	delete(host.uncommitted, name)
 	step := host.begun[name]
-	step.isOpenOnce = false
+	step.openTries--
 	if retry.Kind != KindSnooze {
 		step.failedTries++
 		if retry.Kind == KindFatal || step.failedTries >= cmp.Or(tries, host.maxAttempts) {
@@ -111,10 +127,23 @@ func (host *fakeHost) ReachSteps(names []string) {
 	}
 }
 
-func (host *fakeHost) IsPatched(id, parent string) bool {
+func (host *fakeHost) IsPatched(id, parent string, isRetired bool) bool {
 	defer host.lock()()
-	host.patches = withFirst(host.patches, id, host.unreached(parent) == "")
-	return host.patches[id]
+	if answer, ok := host.patches[id]; ok {
+		return answer
+	}
+	marker, retired := "patch:"+id, "retired:"+id
+	host.reachUnused(marker)
+	host.checkParent(marker, parent)
+	isRecorded := host.begun[marker] != nil || host.begun[retired] != nil
+	isNew := !isRecorded && host.unreached(parent) == ""
+	if isNew && isRetired {
+		host.record(retired, parent, retiredPatchKind)
+	} else if isNew {
+		host.record(marker, parent, patchKind)
+	}
+	host.patches = with(host.patches, id, isRecorded || isNew)
+	return isRecorded || isNew
 }
 
 func (host *fakeHost) Abort(message string) {
@@ -159,19 +188,29 @@ func (host *fakeHost) outcome(name string) (StepState, bool) {
 }
 
 // record returns the step or wait with this name, and adds it if it is new.
-func (host *fakeHost) record(name, parent string) *fakeStep {
+func (host *fakeHost) record(name, parent string, kind fakeKind) *fakeStep {
 	if host.begun[name] == nil {
+		if len(host.begun) >= maxSteps {
+			host.refuse(name, "a job can have at most %d steps", maxSteps)
+		}
 		for _, step := range host.begun {
 			if step.failure != nil && step.parent == parent {
 				step.isFollowed = true
 			}
 		}
-		host.begun = with(host.begun, name, &fakeStep{parent: parent})
+		host.begun = with(host.begun, name, &fakeStep{kind: kind, parent: parent})
 	}
 	return host.begun[name]
 }
 
 func (host *fakeHost) store(name, value string) {
+	total := len(value)
+	for _, stored := range host.Steps {
+		total += len(stored)
+	}
+	if total > maxStepsTotal {
+		host.refuse(name, "the values of the job's steps would have more than %d bytes", maxStepsTotal)
+	}
 	host.crashAt(host.CrashIn, name)
 	host.Steps = with(host.Steps, name, value)
 	host.history = append(host.history, name)
@@ -196,6 +235,19 @@ func (host *fakeHost) reachUnused(name string) {
 	host.reached[name] = true
 }
 
+func (host *fakeHost) checkParent(name, parent string) {
+	if parent != "" && host.begun[parent].isOnce {
+		host.refuse(name, "a step that runs only once can't contain steps")
+	}
+}
+
+// refuseKind ends the attempt if an earlier one has used the name for this kind.
+func (host *fakeHost) refuseKind(name string, kind fakeKind) {
+	if step := host.begun[name]; step != nil && step.kind == kind {
+		host.stop(otherKind(name))
+	}
+}
+
 // checkHistory ends the attempt unless it has reached everything that is recorded directly inside parent.
 func (host *fakeHost) checkHistory(parent string) {
 	if name := host.unreached(parent); name != "" {
@@ -205,17 +257,26 @@ func (host *fakeHost) checkHistory(parent string) {
 
 // unreached returns a step or wait directly inside parent that this attempt hasn't reached, or "".
 func (host *fakeHost) unreached(parent string) string {
-	for _, name := range slices.Sorted(maps.Keys(host.begun)) {
-		if host.begun[name].parent == parent && !host.reached[name] {
-			return name
+	first := ""
+	for name, step := range host.begun {
+		if step.parent == parent && step.kind != retiredPatchKind && !host.reached[name] && (first == "" || name < first) {
+			first = name
 		}
 	}
-	return ""
+	return first
 }
 
 func leftHistory(name string) error {
-	return Retry("the replay has left its history: it didn't reach `%s`, which an earlier attempt recorded; restore the "+
-		"old code, or guard the change with Patched", name)
+	remedy := "restore the old code, or guard the change with Patched"
+	if strings.HasPrefix(name, "patch:") {
+		remedy = "restore the call of Patched, or call RetirePatch in its place"
+	}
+	return Retry("the replay has left its history: it didn't reach `%s`, which an earlier attempt recorded; %s", name, remedy)
+}
+
+func otherKind(name string) error {
+	return Retry("the replay has left its history: an earlier attempt used the name `%s` for another kind of step, or "+
+		"for other jobs", name)
 }
 
 func (host *fakeHost) refuseDuplicate(name string) {

@@ -99,7 +99,7 @@ func (host *fakeHost) poll(waits []Wait) *WaitOutcome {
 	host.used[wait.Name] = true
 	outcome, ok := decodeWait(wait, host.Steps[wait.Name])
 	if !ok {
-		host.refuse(wait.Name, "an earlier attempt used this name for a different step or wait")
+		host.stop(otherKind(wait.Name))
 	}
 	outcome.Index = index
 	return &outcome
@@ -114,6 +114,9 @@ func (host *fakeHost) checkWaits(waits []Wait) {
 			host.refuseDuplicate(wait.Name)
 		}
 		names[wait.Name] = true
+		if wait.Kind != WaitBackoff {
+			host.refuseKind(wait.Name, stepKind)
+		}
 		if awaitedJobs += len(wait.IDs); awaitedJobs > maxAwaitedJobs {
 			host.refuse(wait.Name, "can't wait for %d jobs at once; split them into waits of %d", awaitedJobs, maxAwaitedJobs)
 		}
@@ -152,7 +155,7 @@ func (host *fakeHost) firstStored(waits []Wait) int {
 func (host *fakeHost) firstOver(waits []Wait) (int, string) {
 	now := host.nowMs()
 	for _, wait := range waits {
-		host.record(wait.Name, "")
+		host.record(wait.Name, "", waitKind)
 	}
 	deadlines := host.deadlines(waits, now)
 	for index, wait := range waits {

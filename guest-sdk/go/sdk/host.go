@@ -35,6 +35,8 @@ type Host interface {
 	AwaitIdle()
 	// Warn writes a warning to the job's log. Handlers use log/slog.
 	Warn(message string)
+	// WithholdResult makes the job complete without a result. The SDK calls it if the result can't be written as JSON.
+	WithholdResult(reason string)
 
 	// EnqueueIn adds a job to a step, or to the attempt if step is empty, and returns its id. Handlers call
 	// Context.Enqueue.
@@ -56,8 +58,8 @@ type Host interface {
 	StepHistory() []string
 	// ReachSteps reports steps and waits that the handler has reached.
 	ReachSteps(names []string)
-	// IsPatched reports whether the job takes the new branch of a change.
-	IsPatched(id, parent string) bool
+	// IsPatched reports whether the job takes the new branch of a change. With isRetired, it stands for retire-patch.
+	IsPatched(id, parent string, isRetired bool) bool
 	// Abort ends the attempt, and makes the job dead.
 	Abort(message string)
 	// Diverge ends the attempt as one that has left its history.

@@ -83,7 +83,8 @@ func withJSON[P, R any](handle func(*Context, P) (R, error)) handler {
 		}
 		written, err := json.Marshal(result)
 		if err != nil {
-			return nil, Fatal("failed to write the result as JSON: %v", err)
+			ctx.WithholdResult("it can't be written as JSON: " + err.Error())
+			return nil, nil
 		}
 		return written, nil
 	}

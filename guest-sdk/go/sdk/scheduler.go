@@ -35,6 +35,10 @@ type scheduler struct {
 	isAtRest bool
 	// hasEnded says that the handler has returned.
 	hasEnded bool
+	// mayHaveRaced says that the handler's latest outcome may have decided a race against a step, or ended an errgroup.
+	mayHaveRaced bool
+	// abandonedCall describes a step that the handler's end has dropped, although it can't have lost a race.
+	abandonedCall string
 }
 
 func newScheduler(host Host) *scheduler {

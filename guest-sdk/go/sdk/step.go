@@ -49,10 +49,17 @@ func (ctx *Context) StepKey(name string) string {
 // attempt passed this point before the call was added. Within a job, every call with the same id returns the same
 // answer.
 //
-// Remove the call and the old branch once no unfinished job takes that branch.
+// Once no unfinished job takes the old branch, remove it, and call RetirePatch instead.
 func (ctx *Context) Patched(id string) bool {
 	answer, err := ctx.submit(&call{kind: patchCall, phase: asking, name: id})
 	return err == nil && answer.isPatched
+}
+
+// RetirePatch takes the place of Patched once only the new branch is left. Jobs that have taken that branch can't
+// continue without one of the two calls. Remove this call when they have all finished.
+func (ctx *Context) RetirePatch(id string) {
+	// The only error is that the attempt has ended, which leaves nothing to record.
+	_, _ = ctx.submit(&call{kind: patchCall, phase: asking, name: id, isRetired: true})
 }
 
 // A StepOption changes how a step is tried.

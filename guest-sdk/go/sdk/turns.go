@@ -10,7 +10,7 @@ func (s *scheduler) takeTurn() bool {
 	s.reportNewCalls()
 	s.dropOrphans()
 	if c := s.calls.first(asking); c != nil {
-		c.reply.isPatched = s.host.IsPatched(c.name, c.parent)
+		c.reply.isPatched = s.host.IsPatched(c.name, c.parent, c.isRetired)
 		s.handOver(c)
 	} else if c := s.calls.earliestRecorded(); c != nil {
 		s.replay(c)
@@ -86,6 +86,9 @@ func (s *scheduler) dropOrphans() {
 		}
 		if isOrphan && !c.hasOpenTry() {
 			s.calls.remove(c)
+			if c.parent == "" && c.phase == due && !s.mayHaveRaced {
+				s.abandonedCall = c.describe()
+			}
 		}
 	}
 }
@@ -172,6 +175,10 @@ func (s *scheduler) handOver(c *call) {
 	s.calls.remove(c)
 	if c.parent == "" {
 		s.isAtRest = false
+	}
+	if c.parent == "" && c.kind != patchCall {
+		hasRival := s.calls.find(func(other *call) bool { return other.kind == stepCall }) != nil
+		s.mayHaveRaced = hasRival || c.reply.step.Kind == StepHasFailed
 	}
 	c.replies <- c.reply
 }

@@ -1,6 +1,7 @@
 package jobq
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -76,7 +77,8 @@ const (
 type FinishedJob[T any] struct {
 	ID     string      `json:"id"`
 	Status FinalStatus `json:"status"`
-	// Result is the zero value if the job didn't complete or its result is empty.
+	// Result is the zero value if the job didn't complete or its result is empty. If the handler's module reads this
+	// field but never Status or Error, a job that didn't complete makes the wait return a fatal error.
 	Result T `json:"result"`
 	// Error says why the job is dead or cancelled, if that is known.
 	Error string `json:"error,omitempty"`
@@ -99,9 +101,17 @@ func WaitForJobs[T any](ctx *Context, name string, ids []string) ([]FinishedJob[
 	return JobsOf[T](first)
 }
 
+// IgnoresStatus says that the handler reads the Result of a FinishedJob, but never its Status or Error. The bindings set
+// it to what the build has found; handlers don't.
+var IgnoresStatus bool
+
 func parseResults[T any](finished []FinishedJob[json.RawMessage]) ([]FinishedJob[T], error) {
 	jobs := make([]FinishedJob[T], len(finished))
 	for i, job := range finished {
+		if job.Status != StatusCompleted && IgnoresStatus {
+			return nil, Fatal("the handler would use the result of job %s, which is %s and has none; check its Status, or "+
+				"retry that job and then this one. Its error: %s", job.ID, job.Status, cmp.Or(job.Error, "unknown"))
+		}
 		jobs[i] = FinishedJob[T]{ID: job.ID, Status: job.Status, Error: job.Error}
 		if job.Result == nil {
 			continue

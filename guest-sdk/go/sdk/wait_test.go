@@ -75,7 +75,9 @@ func TestOtherFailuresAreNotTimeouts(t *testing.T) {
 		t.Errorf("%v is a timeout", err)
 	}
 	_, err = Attempt(&Fake{Steps: map[string]string{"go": "null"}}, approve, 0)
-	expectFatal(t, err, "an earlier attempt used this name")
+	if scriptedEnd(err) != "stuck" {
+		t.Errorf("got %v", err)
+	}
 }
 
 func TestAWaitEndsTheAttemptFromAnyGoroutine(t *testing.T) {
@@ -112,7 +114,9 @@ func TestJobsAreReturnedInTheOrderOfTheirIDsOnceAllHaveFinished(t *testing.T) {
 		t.Errorf("got %v, %v", jobs, err)
 	}
 	_, err := Attempt(fake, join, []int{0})
-	expectFatal(t, err, "an earlier attempt used this name")
+	if scriptedEnd(err) != "stuck" {
+		t.Errorf("got %v", err)
+	}
 	if jobs, err := Attempt(&Fake{}, join, nil); err != nil || len(jobs) != 0 {
 		t.Errorf("got %v, %v", jobs, err)
 	}
@@ -192,4 +196,24 @@ func TestATimeoutIsNotMistakenForItsSignal(t *testing.T) {
 	if first.Name != "approve" || !errors.Is(err, ErrSignalTimeout) {
 		t.Errorf("got %v, %v", first, err)
 	}
+}
+
+func TestAProgramThatIgnoresTheStatusGetsNoDeadJob(t *testing.T) {
+	IgnoresStatus = true
+	defer func() { IgnoresStatus = false }()
+	fake := &Fake{}
+	_, _ = Attempt(fake, join, []int{0})
+	fake.FinishJob(FinishedJob[any]{ID: fake.FollowUpIDs[0], Status: StatusDead, Error: "no disk"})
+	_, err := Attempt(fake, join, []int{0})
+	expectFatal(t, err, "which is dead and has none")
+}
+
+func TestAStepInAGoroutineThatNothingWaitsForIsFatal(t *testing.T) {
+	_, err := Attempt(&Fake{}, func(ctx *Context, _ int) (int, error) {
+		go func() {
+			_, _ = Step(ctx, "a", func() (int, error) { return 1, nil })
+		}()
+		return 0, nil
+	}, 0)
+	expectFatal(t, err, "step `a` hadn't begun")
 }

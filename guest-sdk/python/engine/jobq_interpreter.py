@@ -49,6 +49,11 @@ class Script(exports.Script):
         return runtime.evaluate(variables, now_ms)
 
 
+class ExitHooks(exports.ExitHooks):
+    def run(self):
+        runtime.run_exit_hooks()
+
+
 class Memory(exports.Memory):
     """The builder connects these exports to memory.wat instead."""
 

@@ -357,6 +357,13 @@ bool host_patched(const char *id, const char *parent) {
     return jobq_handler_workflow_patched(&of_patch, parent ? &of_parent : NULL);
 }
 
+void host_retire_patch(const char *id, const char *parent) {
+    fflush(NULL);
+    job_handler_string_t of_patch = borrow(id);
+    job_handler_string_t of_parent = borrow(parent ? parent : "");
+    jobq_handler_workflow_retire_patch(&of_patch, parent ? &of_parent : NULL);
+}
+
 _Noreturn void host_abort(const char *message) {
     fflush(NULL);
     job_handler_string_t text = borrow(message);

@@ -20,6 +20,7 @@ bool host_step_fail(const char *name, const struct jobq_answer *failure, uint32_
 // Returns once the next try of a step is due.
 void host_await_backoff(const char *name);
 bool host_patched(const char *id, const char *parent);
+void host_retire_patch(const char *id, const char *parent);
 _Noreturn void host_abort(const char *message);
 // `count` isn't 0, and *first is zeroed.
 void host_wait_for_first(const struct jobq_wait *waits, size_t count, struct jobq_first_wait *first);

@@ -168,6 +168,9 @@ struct jobq_answer jobq_step(const char *name, const struct jobq_step_options *o
 // Whether this job takes the new branch of a change to its workflow. That is false if an earlier attempt went past this
 // place before the call was added. Every call with the same id in a job has the same answer.
 bool jobq_patched(const char *id);
+// Takes the place of jobq_patched once only the new branch is left. Jobs that have taken that branch can't continue
+// without one of the two calls. Remove this call when they have all finished.
+void jobq_retire_patch(const char *id);
 // An idempotency key for a step: the id of the job, a colon, and the name. The caller frees it.
 char *jobq_step_key(const struct jobq_job *job, const char *name);
 // Waits durably, without occupying a worker. The sleep is a step that stores the wake-up time. Until then, the call

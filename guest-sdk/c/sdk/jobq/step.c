@@ -60,6 +60,10 @@ bool jobq_patched(const char *id) {
     return host_patched(id, running);
 }
 
+void jobq_retire_patch(const char *id) {
+    host_retire_patch(id, running);
+}
+
 char *jobq_step_key(const struct jobq_job *job, const char *name) {
     return jobq_print("%s:%s", job->id, name);
 }

@@ -16,21 +16,22 @@ func (code Code) Error() string {
 
 // The codes of the HTTP API. A call that needs no daemon uses them in the same way. Later versions may add more.
 const (
-	ErrBadRequest      Code = "bad_request"       // An argument or an option is invalid.
-	ErrUnauthorized    Code = "unauthorized"      // The daemon needs a valid token.
-	ErrForbidden       Code = "forbidden"         // The token, or the PostgreSQL role, lacks a permission.
-	ErrNotFound        Code = "not_found"         // The job, its type or one of its parents doesn't exist.
-	ErrWrongState      Code = "wrong_state"       // The state of the job, or of a parent, doesn't allow this.
-	ErrOverCeiling     Code = "over_ceiling"      // An option exceeds the ceiling of a deployed type.
-	ErrKeyConflict     Code = "key_conflict"      // The IdempotencyKey was used for a different job.
-	ErrJobFinished     Code = "job_finished"      // The signal's job has completed or was cancelled.
-	ErrSignalTooLate   Code = "signal_timed_out"  // The job's wait for the signal has timed out.
-	ErrAmbiguousSignal Code = "ambiguous_signal"  // The key's holder has a successor, and isn't waiting for the signal.
-	ErrTooManySignals  Code = "too_many_signals"  // The job already has 100 signals.
-	ErrTooLarge        Code = "too_large"         // The payload or the signal's value is too large.
-	ErrTooManyRequests Code = "too_many_requests" // The queue is full.
-	ErrDatabaseLocked  Code = "database_locked"   // A transaction, possibly your own, holds SQLite's write lock.
-	ErrUnavailable     Code = "unavailable"       // The daemon or a proxy is failing. It matches any such status.
+	ErrBadRequest        Code = "bad_request"        // An argument or an option is invalid.
+	ErrUnauthorized      Code = "unauthorized"       // The daemon needs a valid token.
+	ErrForbidden         Code = "forbidden"          // The token, or the PostgreSQL role, lacks a permission.
+	ErrNotFound          Code = "not_found"          // The job, its type or one of its parents doesn't exist.
+	ErrWrongState        Code = "wrong_state"        // The state of the job, or of a parent, doesn't allow this.
+	ErrOverCeiling       Code = "over_ceiling"       // An option exceeds the ceiling of a deployed type.
+	ErrKeyConflict       Code = "key_conflict"       // The IdempotencyKey was used for a different job.
+	ErrJobFinished       Code = "job_finished"       // The signal's job has completed or was cancelled.
+	ErrSignalTooLate     Code = "signal_timed_out"   // The job's wait for the signal has timed out.
+	ErrAmbiguousSignal   Code = "ambiguous_signal"   // The key's holder has a successor, and isn't waiting for the signal.
+	ErrConflictingSignal Code = "conflicting_signal" // The job already has the signal, with another value.
+	ErrTooManySignals    Code = "too_many_signals"   // The job already has 100 signals.
+	ErrTooLarge          Code = "too_large"          // The payload or the signal's value is too large.
+	ErrTooManyRequests   Code = "too_many_requests"  // The queue is full.
+	ErrDatabaseLocked    Code = "database_locked"    // A transaction, possibly your own, holds SQLite's write lock.
+	ErrUnavailable       Code = "unavailable"        // The daemon or a proxy is failing. It matches any such status.
 )
 
 // The codes that only the client reports.

@@ -219,6 +219,7 @@ var signalRefusals = []struct {
 }{
 	{"there is no such job", ErrNotFound, fullIDs},
 	{"the job has finished", ErrJobFinished, "only unfinished and dead jobs accept signals"},
+	{"with another value", ErrConflictingSignal, "give each event its own name"},
 	{"this signal has timed out", ErrSignalTooLate, "the job continues without it"},
 	{"too many signals", ErrTooManySignals, ""},
 }

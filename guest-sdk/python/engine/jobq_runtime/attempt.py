@@ -62,7 +62,7 @@ def call_handler(handler: Handler, payload: str, ctx: Context) -> str:
     result = handler.call(payload, ctx)
     if is_pending(result):
         result = event_loop.run(result, ctx._workflow)
-    return encode_result(result)
+    return encode_result(result, ctx)
 
 
 def prepare_next_attempt(ctx: Context) -> None:

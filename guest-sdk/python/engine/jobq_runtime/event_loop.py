@@ -13,6 +13,7 @@ from jobq.workflow.loop_watch import watch_loop
 from jobq.workflow.workflow import Workflow
 
 from . import futures, stored_steps
+from .grace_period import GracePeriod
 from .net import connection, http_connection
 
 # The loop of an async handler. All attempts of an instance share it, because pools and locks are bound to one loop. It
@@ -40,9 +41,15 @@ def run(handling: Awaitable[Any], workflow: Workflow) -> Any:
 
 
 def finish() -> None:
-    """Finishes the ready callbacks and HTTP requests of a handler that has returned."""
+    """Finishes the ready callbacks, HTTP requests and imminent timers of a handler that has returned."""
     if loop is not None:
-        loop.run_until_complete(drain())
+        loop.run_until_complete(drain(GracePeriod(loop)))
+
+
+async def finish_before_suspension() -> None:
+    """Lets the imminent timers that steps have set fire."""
+    if asyncio.get_running_loop() is loop and (grace := GracePeriod(loop)).has_timer():
+        await drain(grace)
 
 
 def cancel() -> None:
@@ -61,13 +68,14 @@ async def cancel_tasks() -> None:
         await drain()
 
 
-async def drain() -> None:
-    """Returns when no callback is ready and no task can be waiting for an HTTP response."""
+async def drain(grace: GracePeriod | None = None) -> None:
+    """Returns when no callback is ready, no task can be waiting for an HTTP response, and `grace` has no work."""
     await run_ready_callbacks()
-    while other_tasks() and http_connection.has_open_request():
+    while (other_tasks() and http_connection.has_open_request()) or (grace and grace.has_work()):
         # Otherwise a request that its task has given up on would count as unsent data.
         loop._selector._selector.expect_data()
-        connection.turn(seconds_to_next_timer())
+        limits = [seconds_to_next_timer(), grace.seconds_left() if grace else None]
+        connection.turn(min((limit for limit in limits if limit is not None), default=None))
         await run_ready_callbacks()
 
 

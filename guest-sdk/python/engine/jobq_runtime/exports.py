@@ -3,11 +3,12 @@
 import gc
 
 from componentize_py_types import Err
+from jobq.handler.answers import described
 from jobq.values.encoding import printable
 from wit_world.exports.script import Effect, Variable
 from wit_world.imports import jobq_handler_types as types
 
-from . import attempt, environment, sealed
+from . import attempt, environment, event_loop, sealed, shutdown
 from .script import checks, compiler, evaluation
 from .script.errors import LoadError, explain
 from .script.program import Program
@@ -55,3 +56,11 @@ def evaluate(variables: list[Variable], now_ms: int) -> Effect | None:
 def handle(job: types.Job) -> str:
     sealed.unseal()
     return attempt.run(program, job)
+
+
+def run_exit_hooks() -> None:
+    try:
+        event_loop.cancel()
+        shutdown.run()
+    except Exception as error:
+        raise Err(printable(described(error))) from None

@@ -69,7 +69,7 @@ def watch(future: asyncio.Future[Any]) -> None:
     future._jobq_try = current_try.get()
     if future._jobq_try is not None:
         watched_by_try.setdefault(future._jobq_try, WeakSet()).add(future)
-        future._jobq_is_applications = leftovers.is_applications(future, is_in_library)
+    future._jobq_is_applications = leftovers.is_applications(future, is_in_library)
 
 
 def is_in_library(frame: FrameType) -> bool:
@@ -84,8 +84,14 @@ def try_of(source: object) -> Try | None:
 
 
 def is_applications(future: asyncio.Future[Any]) -> bool:
-    """Whether the application's code in a step, and not a library's, has created the future."""
+    """Whether the application's code, and not a library's, has created the future."""
     return getattr(future, "_jobq_is_applications", False)
+
+
+def has_running_own_task() -> bool:
+    """Whether a task that the application has created in this attempt hasn't ended, other than the calling one."""
+    caller = asyncio.current_task()
+    return any(is_applications(future) and not future.done() and future is not caller for future in watched)
 
 
 def create_future(loop: asyncio.BaseEventLoop) -> asyncio.Future[Any]:

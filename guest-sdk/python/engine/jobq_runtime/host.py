@@ -41,6 +41,9 @@ class Host(WorkflowHost):
     def progress(self, percent: int, message: str) -> None:
         context.progress(percent, message)
 
+    def withhold_result(self, reason: str) -> None:
+        context.withhold_result(reason)
+
     def enqueue(self, step: str | None, job: jobq.NewJob) -> str:
         option = job.options.get
         delay_ms = milliseconds(option("at").timestamp() - time.time()) if option("at") else option("in_")

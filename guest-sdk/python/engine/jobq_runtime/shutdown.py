@@ -14,8 +14,7 @@ from .logs import HostLog
 from .net import connection, sockets
 from .net.endpoint import has_unseen_event
 
-# The exit hooks that the application itself has registered. Common libraries register hooks just to release resources,
-# and without threads, a library has no background work to finish.
+# The exit hooks that the application itself has registered. Those of libraries run when the host discards the instance.
 own_hooks: list[Callable[..., object]] = []
 
 
@@ -49,6 +48,18 @@ def run() -> None:
     close_log_handlers()
     sockets.test_ports()
     unclosed.finalize()
+
+
+def is_needed_before_suspension() -> bool:
+    return atexit._ncallbacks() > 0 or unclosed.flush()
+
+
+def run_before_suspension() -> None:
+    """Also does what the handler's `with` statements would do for its files, if the host didn't just stop it."""
+    atexit._run_exitfuncs()
+    close_log_handlers()
+    unclosed.close()
+    flush_output()
 
 
 def close_log_handlers() -> None:

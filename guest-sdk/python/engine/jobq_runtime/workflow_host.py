@@ -11,10 +11,11 @@ from jobq.handler.answers import Answer, Fatal, RetryAfter, Snooze, answer_to, d
 from jobq.values.duration import milliseconds
 from jobq.values.encoding import printable
 from jobq.workflow.failure import Failure, failure_of
+from jobq.workflow.host import is_blocking
 from jobq.workflow.step import Outcome, Step, Try
 from jobq.workflow.wait import FinishedJob, NotOver, Over, Wait
 
-from . import futures, lost_work, stored_steps, threads
+from . import event_loop, futures, lost_work, shutdown, stored_steps, threads
 from .script.errors import add_advice
 from .shutdown import flush_output
 
@@ -53,16 +54,30 @@ class WorkflowHost:
         return None if stored is None else read_failure(stored)
 
     async def wait_for_first(self, waits: list[Wait]) -> Over:
+        if not is_blocking.get():
+            await event_loop.finish_before_suspension()
         stored_steps.check()
         # The host may end the attempt instead of returning.
         flush_output()
-        return read_first(workflow.wait_for_first(write_waits(waits)))
+        if not shutdown.is_needed_before_suspension():
+            return read_first(workflow.wait_for_first(write_waits(waits)))
+
+        polled = await self.poll_waits(waits)
+        if isinstance(polled, Over):
+            return polled
+        shutdown.run_before_suspension()
+        workflow.wait_for_first(write_waits(waits))
+        # A wait has ended meanwhile. Its outcome is stored, but the handler can't go on without its files.
+        raise Snooze(0)
 
     async def poll_waits(self, waits: list[Wait]) -> Over | NotOver:
         polled = workflow.poll_waits(write_waits(waits))
         return read_first(polled.value) if isinstance(polled, workflow.Polled_Over) else NotOver(polled.value)
 
-    async def patched(self, id: str, parent: Try | None) -> bool:
+    async def patched(self, id: str, parent: Try | None, is_retired: bool) -> bool:
+        if is_retired:
+            workflow.retire_patch(printable(id), parent_name(parent))
+            return True
         return workflow.patched(printable(id), parent_name(parent))
 
     def reach(self, name: str) -> None:

@@ -336,9 +336,15 @@ impl Context {
     /// assert_eq!(in_flight.steps().len(), 1);
     /// ```
     ///
-    /// Remove the call and the old branch once no unfinished job takes that branch.
+    /// Once no unfinished job takes the old branch, remove it, and call [`retire_patch`](Context::retire_patch) instead.
     pub fn patched(&self, id: &str) -> bool {
         self.host.patched(id, self.current_step().as_deref())
+    }
+
+    /// Takes the place of [`patched`](Context::patched) once only the new branch is left. Jobs that have taken that branch
+    /// can't continue without one of the two calls. Remove this call when they have all finished.
+    pub fn retire_patch(&self, id: &str) {
+        self.host.retire_patch(id, self.current_step().as_deref());
     }
 
     /// Waits without occupying a slot. The time counts from the first attempt that gets here, which stores the wake-up

@@ -147,7 +147,10 @@ pub(crate) fn attempt<P: FromJson, A: ToJson>(
 ) -> Result<String> {
     let payload = parse_payload(ctx.payload()).map_err(|error| fatal(format!("bad payload{error}")))?;
     let result = function(payload, ctx)?;
-    result.to_json().map_err(|error| fatal(format!("failed to serialize the result as JSON: {error}")))
+    Ok(result.to_json().unwrap_or_else(|error| {
+        ctx.host().withhold_result(&format!("it can't be serialized as JSON: {error}"));
+        String::new()
+    }))
 }
 
 /// A job that is enqueued without a payload has `{}`, so that also stands for `()` and `None`.

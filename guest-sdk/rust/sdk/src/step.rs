@@ -293,7 +293,8 @@ mod tests {
             assert_eq!(run(&in_flight, handler), Ok(r#"["charge",false]"#.into()));
             assert_eq!(run(&new, handler), Ok(r#"["pay",true]"#.into()));
         }
-        assert!(run(&new, |ctx: &Context| ctx.step("pay", || Ok(()))).is_ok(), "the call can be removed later");
+        let unguarded = |ctx: &Context| ctx.step("pay", || Ok(()));
+        assert!(matches!(run(&new, unguarded), Err(Error::Retry(reason)) if reason.contains("`retire_patch`")));
     }
 
     #[test]
@@ -427,14 +428,14 @@ mod tests {
     }
 
     #[test]
-    fn a_sleep_with_the_name_of_another_step_is_fatal() {
+    fn a_sleep_with_the_name_of_another_step_leaves_the_history() {
         let handler = |ctx: &Context| {
             ctx.sleep("wait", Duration::ZERO);
             Ok(())
         };
         assert_eq!(run(&Fake::new(), handler), Ok(String::new()));
         let answer = run(&Fake::new().step("wait", "text"), handler);
-        assert!(matches!(answer, Err(Error::Fatal(message)) if message.contains("isn't a sleep")));
+        assert!(matches!(answer, Err(Error::Retry(message)) if message.contains("left its history")));
     }
 
     #[test]

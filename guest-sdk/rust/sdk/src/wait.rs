@@ -209,6 +209,11 @@ mod tests {
         assert!(matches!(&answer, Err(Error::Fatal(message)) if message.contains(part)), "{answer:?}");
     }
 
+    #[track_caller]
+    fn assert_stuck(answer: Result<String>) {
+        assert!(matches!(&answer, Err(Error::Retry(message)) if message.contains("left its history")), "{answer:?}");
+    }
+
     #[test]
     fn a_job_waits_until_the_first_signal_arrives() {
         let fake = Fake::new();
@@ -257,7 +262,7 @@ mod tests {
             Ok(())
         };
         assert_fatal(fake.run(twice, "null"), "twice");
-        assert_fatal(Fake::new().step("go", 1).run(approve, "null"), "an earlier attempt used this name");
+        assert_stuck(Fake::new().step("go", 1).run(approve, "null"));
         assert!(matches!(Fake::new().lease_lost().run(approve, "null"), Err(Error::Retry(_))));
     }
 
@@ -290,7 +295,7 @@ mod tests {
         fake.complete_job(&ids[3], RawJson("null".into()));
         let jobs = r#"["completed None false","cancelled None false","dead None true","completed Some(7) false","#;
         assert_eq!(fake.run(join, order), Ok(format!(r#"{jobs}"completed Some(7) false"]"#)));
-        assert_fatal(fake.run(join, "[0]"), "an earlier attempt used this name");
+        assert_stuck(fake.run(join, "[0]"));
         assert_eq!(Fake::new().run(join, "[]"), Ok("[]".into()));
     }
 

@@ -59,7 +59,5 @@ fn run() -> Result<(), Failure> {
 }
 
 fn read(payload: &Payload) -> Result<Totals, Failure> {
-    let (file, _) = payload.path.open()?;
-    add_up(file, &payload.options(), By::Month, |_| ControlFlow::Continue(()))
-        .map_err(|failure| failure.in_file(payload.path.as_str()))
+    payload.path.read(|file, _| add_up(file, &payload.options(), By::Month, |_| ControlFlow::Continue(())))
 }

@@ -6,6 +6,8 @@
 mod payload;
 mod summary;
 
+use std::fs::File;
+
 use jobq_guest::{Context, Result, log};
 use sales::Failure;
 
@@ -15,11 +17,12 @@ use crate::summary::{Summary, summarize};
 jobq_guest::handler!(process);
 
 fn process(payload: Payload, ctx: &Context) -> Result<Summary> {
-    let (file, size) = payload.path.open().map_err(job_error)?;
     let path = payload.path.as_str();
-    log::info!("{path}: {size} bytes to read");
-
-    let summary = summarize(&file, size, &payload, ctx).map_err(|failure| job_error(failure.in_file(path)))?;
+    let read = |file: &File, size| {
+        log::info!("{path}: {size} bytes to read");
+        summarize(file, size, &payload, ctx)
+    };
+    let summary = payload.path.read(read).map_err(job_error)?;
 
     let all = &summary.totals.all;
     ctx.progress(100, format!("{} rows", all.rows));

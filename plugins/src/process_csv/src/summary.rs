@@ -93,6 +93,13 @@ date,category,amount,quantity
     }
 
     #[test]
+    fn a_composed_and_a_decomposed_letter_make_one_category() {
+        let file = "category,amount,date\nCaf\u{e9},1,2026-01-01\nCafe\u{301},2,2026-01-01\n";
+        let summary = serde_json::to_value(run(&Fake::new(), file, Format::Category).unwrap()).unwrap();
+        assert_eq!(summary["categories"], serde_json::json!({"Caf\u{e9}": {"rows": 2, "total": "3.00"}}));
+    }
+
+    #[test]
     fn a_header_alone_is_a_file_without_sales() {
         let summary = run(&Fake::new(), "date,category,amount\n", Format::Monthly).unwrap();
         let summary = serde_json::to_value(&summary).unwrap();

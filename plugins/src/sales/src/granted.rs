@@ -1,6 +1,6 @@
 //! The input directory, and validation of the paths in payloads.
 
-use std::fs::File;
+use std::fs::{File, Metadata};
 use std::io::ErrorKind;
 
 use crate::failure::Failure;
@@ -34,8 +34,16 @@ impl Granted {
         &self.0
     }
 
-    /// Opens the file, and returns it with its size in bytes.
-    pub fn open(&self) -> Result<(File, u64), Failure> {
+    /// Calls `read` with the file and its size in bytes.
+    ///
+    /// # Errors
+    /// A retry if the file has changed meanwhile, because `read` may then have seen only a part. Otherwise, its error.
+    pub fn read<T>(&self, read: impl FnOnce(&File, u64) -> Result<T, Failure>) -> Result<T, Failure> {
+        let (file, before) = self.open()?;
+        read_unchanged(&file, &before, read).map_err(|failure| failure.in_file(&self.0))
+    }
+
+    fn open(&self) -> Result<(File, Metadata), Failure> {
         let open = || -> std::io::Result<_> {
             let file = File::open(format!("{ROOT}/{}", self.0))?;
             let metadata = file.metadata()?;
@@ -43,7 +51,7 @@ impl Granted {
         };
         match open() {
             Ok((_, metadata)) if metadata.is_dir() => Err(Failure::Fatal("is a directory".into()).in_file(&self.0)),
-            Ok((file, metadata)) => Ok((file, metadata.len())),
+            Ok(opened) => Ok(opened),
             Err(_) if std::fs::metadata(ROOT).is_err() => Err(Failure::Retry(format!(
                 "this job type has no directory {ROOT}; grant it in jobq.toml with dirs = [{{ host = \"…\", guest = \"{ROOT}\" }}]"
             ))),
@@ -54,6 +62,20 @@ impl Granted {
             Err(error) => Err(Failure::Retry(error.to_string()).in_file(&self.0)),
         }
     }
+}
+
+fn read_unchanged<T>(
+    file: &File,
+    before: &Metadata,
+    read: impl FnOnce(&File, u64) -> Result<T, Failure>,
+) -> Result<T, Failure> {
+    let outcome = read(file, before.len());
+    let after = file.metadata().map_err(|error| Failure::Retry(error.to_string()))?;
+    if (after.len(), after.modified().ok()) != (before.len(), before.modified().ok()) {
+        let remedy = "write it under a temporary name, and rename it when it is complete";
+        return Err(Failure::Retry(format!("changed while it was being read; {remedy}")));
+    }
+    outcome
 }
 
 fn inside_root(path: &str) -> Result<String, &'static str> {
@@ -93,5 +115,17 @@ mod tests {
         for nothing in ["", ".", "./", "/data/"] {
             assert_eq!(path(nothing), Err("is not a file name"), "{nothing}");
         }
+    }
+
+    #[test]
+    fn a_file_that_grows_while_it_is_read_is_read_again_later() {
+        let path = std::env::temp_dir().join(format!("sales-growing-{}", std::process::id()));
+        std::fs::write(&path, "1\n").unwrap();
+        let file = File::open(&path).unwrap();
+        let before = file.metadata().unwrap();
+        assert_eq!(read_unchanged(&file, &before, |_, size| Ok(size)), Ok(2));
+        let outcome = read_unchanged(&file, &before, |_, _| Ok(std::fs::write(&path, "1\n2\n").is_ok()));
+        std::fs::remove_file(path).unwrap();
+        assert!(matches!(outcome, Err(Failure::Retry(message)) if message.starts_with("changed while")));
     }
 }

@@ -1,5 +1,9 @@
 //! Turns the rows below the header into sales.
 
+use std::borrow::Cow;
+
+use unicode_normalization::UnicodeNormalization;
+
 use crate::amount::Amount;
 use crate::date::Month;
 use crate::failure::excerpt;
@@ -13,7 +17,8 @@ const MAX_CATEGORY: usize = 100;
 /// One row of the file.
 pub(crate) struct Sale<'a> {
     pub(crate) month: Month,
-    pub(crate) category: &'a str,
+    /// In Unicode's composed form, so that an `é` from macOS equals one from Windows.
+    pub(crate) category: Cow<'a, str>,
     pub(crate) amount: Amount,
     /// `None` if the file has no such column.
     pub(crate) quantity: Option<i32>,
@@ -69,6 +74,7 @@ impl<'a> SaleParser<'a> {
                 return Err(invalid_optional("currency", index, &problem));
             }
         }
+        let category = if category.is_ascii() { category.into() } else { category.nfc().collect() };
         Ok(Sale { month, category, amount, quantity })
     }
 }

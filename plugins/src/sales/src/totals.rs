@@ -86,7 +86,7 @@ impl Totals {
     pub(crate) fn add(&mut self, sale: &Sale<'_>) -> Result<(), String> {
         // A row of totals usually has no date and is refused for that. With a date, it would double the total.
         if is_row_of_totals(sale, self.all.total) {
-            let category = excerpt(sale.category, 40);
+            let category = excerpt(&sale.category, 40);
             return Err(format!("{category} looks like a row of totals; remove the row, or rename the category"));
         }
         let Some(magnitude) = self.magnitude.add_magnitude(sale.amount) else {
@@ -103,7 +103,7 @@ impl Totals {
             }
             Groups::Categories(categories) => categories,
         };
-        if let Some(total) = categories.get_mut(sale.category) {
+        if let Some(total) = categories.get_mut(sale.category.as_ref()) {
             total.add(sale);
             return Ok(());
         }
@@ -111,7 +111,7 @@ impl Totals {
             return Err(format!("makes more than {MAX_GROUPS} groups; set `columns` to use another category"));
         }
         self.group_count += 1;
-        categories.entry(sale.category.into()).or_default().add(sale);
+        categories.entry(sale.category.to_string()).or_default().add(sale);
         Ok(())
     }
 }

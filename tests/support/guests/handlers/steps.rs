@@ -54,6 +54,18 @@ enum Operation {
         #[serde(default)]
         r#else: Vec<Operation>,
     },
+    /// Calls `retire-patch`.
+    Retire {
+        id: String,
+    },
+    /// Calls `withhold-result` of the interface `context`.
+    Withhold {
+        reason: String,
+    },
+    /// Opens a file for appending, and never closes it.
+    Hold {
+        path: String,
+    },
     /// Calls `abort`.
     Abort {
         message: String,
@@ -310,6 +322,18 @@ fn perform(scope: Scope<'_>, operation: &Operation, previous: &str) -> Result<St
             let is_patched = workflow::patched(id, parent.as_deref().or(scope.step));
             let branch = if is_patched { then } else { r#else };
             perform_all(scope, branch, &is_patched.to_string())?
+        }
+        Operation::Retire { id } => {
+            workflow::retire_patch(id, scope.step);
+            "ok".to_owned()
+        }
+        Operation::Withhold { reason } => {
+            context::withhold_result(reason);
+            "ok".to_owned()
+        }
+        Operation::Hold { path } => {
+            let opened = OpenOptions::new().append(true).create(true).open(path);
+            opened.map(std::mem::forget).map_or_else(|error| error.to_string(), |()| "ok".to_owned())
         }
         Operation::Abort { message } => {
             workflow::abort(message);

@@ -38,6 +38,8 @@ enum Operation {
     Flood {
         bytes: usize,
     },
+    /// Writes without blocking until the host takes no more; the result is the number of bytes.
+    Stuff,
     /// What comes next.
     Receive,
     /// Reads at most this many bytes of what comes next.
@@ -111,6 +113,7 @@ fn perform(operation: &Operation, open: &mut Vec<Connection>) -> Result<String, 
             let connection = latest(open)?;
             (0..bytes / CHUNK).try_for_each(|_| send(connection, &[0; CHUNK]))?;
         }
+        Operation::Stuff => return Ok(stuff(&latest(open)?.output).map_err(shown)?.to_string()),
         Operation::Receive => return read(latest(open)?, 64 << 10),
         Operation::Read { bytes } => return read(latest(open)?, *bytes),
         Operation::Upgrade { name, roots, padding, local_port } => {
@@ -210,6 +213,15 @@ fn split(to: &str) -> Result<(&str, u16), String> {
 
 fn send(connection: &Connection, bytes: &[u8]) -> Result<(), String> {
     connection.output.blocking_write_and_flush(bytes).map_err(shown)
+}
+
+fn stuff(output: &OutputStream) -> Result<usize, StreamError> {
+    let mut bytes = 0;
+    while let room @ 1.. = usize::try_from(output.check_write()?).unwrap_or(usize::MAX) {
+        output.write(&vec![0; room])?;
+        bytes += room;
+    }
+    Ok(bytes)
 }
 
 fn read(connection: &Connection, bytes: u64) -> Result<String, String> {

@@ -61,15 +61,26 @@ func build(output, packageDir, workDir string) error {
 	if err != nil {
 		return err
 	}
-	files[handler.entryFile()] = handler.entrySource()
+	files[handler.entryFile()] = handler.entrySource(false)
 	overlayFile, err := files.write(workDir)
 	if err != nil {
 		return err
 	}
 
 	// Without paths and commits, the same sources always give the same module.
+	flags := []string{"-buildmode=c-shared", "-trimpath", "-buildvcs=false", "-overlay", overlayFile}
+	ignoresStatus, err := tools.ignoresStatus(flags, packageDir)
+	if err != nil {
+		return err
+	}
+	if ignoresStatus {
+		files[handler.entryFile()] = handler.entrySource(true)
+		if _, err := files.write(workDir); err != nil {
+			return err
+		}
+	}
 	core := filepath.Join(workDir, "core.wasm")
-	flags := []string{"-buildmode=c-shared", "-trimpath", "-buildvcs=false", "-overlay", overlayFile, "-o", core}
+	flags = append(flags, "-o", core)
 	if _, err := tools.run("build", flags, packageDir); err != nil {
 		return err
 	}
@@ -149,7 +160,7 @@ func (handler mainPackage) entryFile() string {
 }
 
 // entrySource links the bindings, and hands them the main function, which Go doesn't call in a library.
-func (handler mainPackage) entrySource() string {
+func (handler mainPackage) entrySource(ignoresStatus bool) string {
 	imports := fmt.Sprintf("import jobq_export %q\n", bindingsPath+"/export_jobq_handler_handler")
 	imports += fmt.Sprintf("import _ %q\n", bindingsPath+"/wit_exports")
 	// These packages are large, so only the handlers that need them link them.
@@ -159,7 +170,7 @@ func (handler mainPackage) entrySource() string {
 	if slices.Contains(handler.Deps, "net/http") {
 		imports += fmt.Sprintf("import _ %q\n", bindingsPath+"/transport")
 	}
-	return "package main\n\n" + imports + "\nfunc init() { jobq_export.Start(main) }\n"
+	return "package main\n\n" + imports + fmt.Sprintf("\nfunc init() { jobq_export.Start(main, %t) }\n", ignoresStatus)
 }
 
 // finish writes the module to output, with componentType appended. It leaves core unchanged, because `go build` reuses

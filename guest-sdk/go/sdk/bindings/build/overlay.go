@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -28,6 +30,8 @@ type replacement struct {
 var replacements = []replacement{
 	{file: "runtime/lock_wasip1.go", function: "notetsleepg"},
 	{file: "runtime/os_wasip1.go", function: "goenvs"},
+	{file: "runtime/time.go", function: "newTimer"},
+	{file: "runtime/time.go", function: "resetTimer"},
 	{file: "time/zoneinfo_wasip1.go", function: "initLocal"},
 	{file: "os/file_open_wasip1.go", function: "open"},
 	{file: "os/file_posix.go", receiver: "(f *File) ", function: "chmod"},
@@ -95,7 +99,8 @@ func (files overlay) write(workDir string) (string, error) {
 		return "", err
 	}
 	stored := map[string]string{}
-	for file, source := range files {
+	for _, file := range slices.Sorted(maps.Keys(files)) {
+		source := files[file]
 		// The suffix hides the copy from gofmt and the like.
 		stored[file] = filepath.Join(dir, fmt.Sprintf("%d.txt", len(stored)))
 		if err := os.WriteFile(stored[file], []byte(source), 0o644); err != nil {

@@ -4,6 +4,7 @@ package export_jobq_handler_handler
 
 import (
 	"math"
+	"sync"
 	"time"
 
 	"plugin.local/jobq/bindings/hostcall"
@@ -40,24 +41,29 @@ func (attempt) Warn(message string) {
 	jobq_handler_log.Write(jobq_handler_log.Level_Warn, hostcall.Text(message))
 }
 
-// cancellationWatcher is the timer of the running attempt's next check, or nil.
-var cancellationWatcher *time.Timer
+func (attempt) WithholdResult(reason string) { host.WithholdResult(hostcall.Text(reason)) }
 
-// OnCancel polls, because the host can't notify a guest.
-func (a attempt) OnCancel(cancel func()) {
+// stopWatching ends the checks of OnCancel.
+var stopWatching = func() {}
+
+// OnCancel polls, because the host can't notify a guest. It uses a ticker, for which no attempt waits.
+func (attempt) OnCancel(cancel func()) {
 	if host.IsCancelled() {
 		cancel()
-	} else {
-		cancellationWatcher = time.AfterFunc(cancellationInterval, func() { a.OnCancel(cancel) })
+		return
 	}
-}
-
-// stopWatching ends the checks of OnCancel. No goroutine may be runnable, because it could be the next check.
-func stopWatching() {
-	if cancellationWatcher != nil {
-		cancellationWatcher.Stop()
-		cancellationWatcher = nil
-	}
+	stopped := make(chan struct{})
+	stopWatching = sync.OnceFunc(func() { close(stopped) })
+	go func() {
+		for ticks := time.Tick(cancellationInterval); !host.IsCancelled(); {
+			select {
+			case <-ticks:
+			case <-stopped:
+				return
+			}
+		}
+		cancel()
+	}()
 }
 
 func duration(milliseconds uint64) time.Duration {

@@ -32,6 +32,7 @@ func (ended) MemoryLimit() uint64       { return 0 }
 func (ended) FuelLimit() (uint64, bool) { return 0, false }
 func (ended) AwaitIdle()                {}
 func (ended) Warn(string)               {}
+func (ended) WithholdResult(string)     {}
 
 func (ended) EnqueueIn(string, jobq.FollowUp) (string, error) { return "", jobq.ErrAttemptEnded }
 
@@ -46,7 +47,7 @@ func (ended) BeginStep(string, string, bool) jobq.StepState { panic(jobq.ErrAtte
 func (ended) FinishStep(string, []byte)                     { panic(jobq.ErrAttemptEnded) }
 func (ended) StepHistory() []string                         { panic(jobq.ErrAttemptEnded) }
 func (ended) ReachSteps([]string)                           { panic(jobq.ErrAttemptEnded) }
-func (ended) IsPatched(string, string) bool                 { panic(jobq.ErrAttemptEnded) }
+func (ended) IsPatched(string, string, bool) bool           { panic(jobq.ErrAttemptEnded) }
 func (ended) Abort(string)                                  { panic(jobq.ErrAttemptEnded) }
 func (ended) Diverge(string)                                { panic(jobq.ErrAttemptEnded) }
 func (ended) AwaitWaits([]jobq.Wait) jobq.WaitOutcome       { panic(jobq.ErrAttemptEnded) }

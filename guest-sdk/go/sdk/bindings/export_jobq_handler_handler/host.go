@@ -25,7 +25,8 @@ const traceVariable = "TRACEPARENT"
 var pendingMain func()
 
 // Start is called by the file that the build adds to the handler's package, once everything else is initialised.
-func Start(main func()) {
+func Start(main func(), ignoresStatus bool) {
+	jobq.IgnoresStatus = ignoresStatus
 	pendingMain = main
 	hostcall.SetFrozen(true)
 }
@@ -36,6 +37,7 @@ func Handle(job jobq_handler_types.Job) Result[string, jobq_handler_types.JobErr
 	hostcall.SetFrozen(false)
 	defer hostcall.SetFrozen(true)
 
+	beginAttempt()
 	prepareInstance()
 	result, err := run(job)
 	if err != nil {
@@ -79,9 +81,11 @@ func run(job jobq_handler_types.Job) (string, error) {
 	jobq_handler_context.Returned(result)
 
 	// The goroutines that the handler left behind finish their work, as they would in a server.
-	poller.Drain()
+	finishWork()
+	if err := ctx.CheckAbandoned(); err != nil {
+		return "", err
+	}
 	if !jobq_handler_reuse.IsEnabled() {
-		warnOfDroppedGoroutines()
 		return result, nil
 	}
 
@@ -92,7 +96,6 @@ func run(job jobq_handler_types.Job) (string, error) {
 	poller.Drain()
 	if ctx.HasOpenCalls() {
 		jobq_handler_reuse.Retire(jobq_handler_reuse.Reason_OpenWait)
-		warnOfDroppedGoroutines()
 	}
 	return result, nil
 }

@@ -52,7 +52,11 @@ func (attempt) ReachSteps(names []string) {
 	workflow.Reach(names)
 }
 
-func (attempt) IsPatched(id, parent string) bool {
+func (attempt) IsPatched(id, parent string, isRetired bool) bool {
+	if isRetired {
+		workflow.RetirePatch(id, unlessZero(parent))
+		return true
+	}
 	return workflow.Patched(id, unlessZero(parent))
 }
 

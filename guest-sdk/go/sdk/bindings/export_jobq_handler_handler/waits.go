@@ -9,6 +9,7 @@ import (
 	"plugin.local/jobq"
 	"plugin.local/jobq/bindings/hostcall"
 	workflow "plugin.local/jobq/bindings/jobq_handler_workflow"
+	"plugin.local/jobq/bindings/poller"
 	. "plugin.local/jobq/bindings/wit/types"
 )
 
@@ -19,6 +20,8 @@ var finalStatuses = [...]jobq.FinalStatus{
 }
 
 func (attempt) AwaitWaits(waits []jobq.Wait) jobq.WaitOutcome {
+	finishWork()
+	poller.Resume()
 	list := waitList(waits)
 	return waitOutcome(hostcall.Receive(func() workflow.FirstWait { return workflow.WaitForFirst(list) }))
 }

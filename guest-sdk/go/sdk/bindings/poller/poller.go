@@ -43,6 +43,8 @@ type Event struct {
 	pollable *wasi.Pollable
 	// isPassive says that the event may never happen, so that Drain doesn't wait for it.
 	isPassive bool
+	// IsExpected says that a passive event is likely after all, such as the reply to a message.
+	IsExpected bool
 }
 
 // NewEvent takes ownership of pollable. Close the event before dropping the resource that pollable belongs to.
@@ -122,6 +124,20 @@ func Drain() {
 			return
 		}
 	}
+}
+
+// ExpectsAny reports whether a goroutine is waiting for an event that IsExpected.
+func ExpectsAny() bool {
+	return slices.ContainsFunc(waiters, func(waiter *waiter) bool { return waiter.event.IsExpected })
+}
+
+// AwaitAny blocks the whole guest until one of the passive events that Drain has left is ready, but at most for limit.
+func AwaitAny(limit time.Duration) {
+	hostcall.Uninterrupted(func() {
+		idle, _ := schedulerState()
+		pollEvents(max(0, min(idle, int64(limit))))
+	})
+	yield()
 }
 
 // Resume polls again for the passive events that Drain has left.

@@ -83,6 +83,9 @@ func (c *conn) Read(buffer []byte) (n int, err error) {
 			return false, streamError("read", read.Err(), io.EOF)
 		}
 		n = copy(buffer, read.Ok())
+		if n > 0 {
+			c.reading.ready.IsExpected = false
+		}
 		return n > 0, nil
 	})
 	return n, err
@@ -106,6 +109,7 @@ func (c *conn) Write(data []byte) (written int, err error) {
 				return false, streamError("write", sent.Err(), errClosed)
 			}
 			written += size
+			c.reading.ready.IsExpected = true
 		}
 	})
 	return written, err

@@ -3,13 +3,16 @@
 
 import { runInContext } from './async-context.js'
 import { now } from './clock.js'
-import { waitForIo, watchers } from './io.js'
+import { events, waitForIo, watchers } from './io.js'
 import { reportError, runCallback, runMicrotasks, uncaught, unhandledRejections } from './microtasks.js'
 import { isLeftOver, withoutOwner } from './owner.js'
-import { immediates, timers } from './timers.js'
+import { immediates, setImmediate, timers } from './timers.js'
 
 /** The callbacks that run as soon as no microtask is left. */
 const quietCallbacks = []
+
+/** The caller of `whenDone`. */
+let waiter
 
 const hasRef = (handle) => handle.hasRef()
 const isTransfer = (handle) => handle.isTransfer && handle.hasRef()
@@ -33,23 +36,38 @@ export function hasOwnUnfinishedWork() {
   return watchers.values().filter(isOwn).some(isTransfer) || timers.filter(isOwn).some(isTransfer)
 }
 
-/** Runs until an error is uncaught or `shouldContinue` returns false, which it must if no callback is pending. */
-export function runEventLoop(shouldContinue) {
+/**
+ * Runs until an error is uncaught or `shouldContinue` returns false, which it must if no callback is pending. That is
+ * also asked at the end of the `grace` period, if there is one.
+ */
+export function runEventLoop(shouldContinue, grace) {
   const isAlive = () => uncaught === undefined && shouldContinue()
   checkpoint()
-  while (isAlive()) turn(isAlive)
+  while (isAlive()) turn(isAlive, grace?.end)
 }
+
+/** Resolves after the first turn of the loop at whose end `isBusy` returns false. */
+export const whenDone = (isBusy) => new Promise((resolve) => setImmediate(() => (waiter = { isBusy, resolve })))
 
 /** Calls back once the microtasks have run, and before any other callback. */
 export function afterMicrotasks(callback) {
   quietCallbacks.push(callback)
 }
 
-function turn(isAlive) {
+function turn(isAlive, wakeAt) {
   runDueTimers()
   if (!isAlive()) return
-  dispatchIo(waitForIo(watchers, hasImmediates() ? 0 : timers.length > 0 ? timers[0].due - now() : Infinity))
+  dispatchIo(waitForIo(watchers, hasImmediates() ? 0 : timeUntilNextTimer(wakeAt)))
   runImmediates()
+  if (waiter !== undefined && !waiter.isBusy()) {
+    setImmediate(waiter.resolve)
+    waiter = undefined
+  }
+}
+
+function timeUntilNextTimer(wakeAt) {
+  const next = timers.length > 0 ? timers[0].due - now() : Infinity
+  return wakeAt !== undefined && wakeAt > now() ? Math.min(next, wakeAt - now()) : next
 }
 
 export function runDueTimers() {
@@ -57,6 +75,7 @@ export function runDueTimers() {
   while (timers[0]?.due <= started && uncaught === undefined) {
     const [timer] = timers
     timer.expire()
+    events.count++
     dispatch(timer.hasRef() ? timer : { callback: timer.callback, context: withoutOwner(timer.context) })
   }
 }

@@ -7,6 +7,9 @@ import { withoutOwner } from './owner.js'
 /** The watchers whose resource isn't ready yet. */
 export const watchers = new Set()
 
+/** Counts the timers that have fired, the connections that have opened, and the reads from them. */
+export const events = { count: 0 }
+
 /** Calls `callback` once, when `resource` is ready. Cancel it before closing the resource. */
 export class Watcher {
   context = withoutOwner(currentContext())
@@ -14,6 +17,8 @@ export class Watcher {
   isTransfer = true
   /** Whether the handler has written to the connection outside steps, and has had no answer since. */
   isHandlerWaiting = () => false
+  /** Whether the connection was written to after more than this many `events`, and has had no answer since. */
+  awaitsReplySince = (_count) => false
 
   /** @param {() => boolean} hasRef whether anything may be waiting for it */
   constructor(resource, callback, hasRef = () => true) {

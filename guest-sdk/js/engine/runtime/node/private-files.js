@@ -79,5 +79,14 @@ export function creatingPrivateFiles(files) {
     return error
   }
 
-  return { fs_copy_file: copyFile, fs_mkdir: mkdir, fs_mkdtemp: mkdtemp, fs_open: open }
+  /**
+   * Returns the mode for a copy of a directory, which `cp` must be able to fill.
+   * @param {string} source
+   */
+  function modeForCopy(source) {
+    const mode = modes.get(resolve(source))
+    return mode !== undefined && isPrivate(mode) ? mode | PRIVATE_DIRECTORY : 0o777
+  }
+
+  return { fs_copy_file: copyFile, fs_mkdir: mkdir, fs_mkdtemp: mkdtemp, fs_mode_for_copy: modeForCopy, fs_open: open }
 }

@@ -4,6 +4,7 @@ import { upstream } from '#native'
 import { now, timeOrigin } from '../core/clock.js'
 import { requireHost } from '../core/effects.js'
 import { throwIfFailed } from '../core/microtasks.js'
+import { trackingCompressors, trackingWrittenFiles } from './compressors.js'
 import { resolveName } from './network/resolve.js'
 import { writeLog, writeOutput } from './output.js'
 import { creatingPrivateFiles } from './private-files.js'
@@ -97,7 +98,7 @@ export const natives = {
         throw new Error(JSON.stringify({ code, message }))
       }),
   },
-  fs_native: fileFunctions(),
+  fs_native: trackingWrittenFiles(fileFunctions()),
   os_native: {
     arch: () => 'wasm32',
     available_parallelism: () => 1,
@@ -113,4 +114,5 @@ export const natives = {
   },
   perf_hooks_native: { monotonic_now: () => now(), time_origin: timeOrigin },
   web_crypto_native: guard(upstream.web_crypto_native, USES_RANDOM_NUMBERS, () => requireHost('uses random numbers')),
+  zlib_native: trackingCompressors(upstream.zlib_native),
 }

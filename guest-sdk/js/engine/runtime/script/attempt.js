@@ -1,4 +1,4 @@
-// Runs one attempt: the handler, its running steps, and then the requests and writes that it has left unfinished.
+// Runs one attempt: the handler, its running steps, and then the requests, writes and timers that it has left unfinished.
 
 import { attempt, reuse } from '#native'
 import { Misuse, retry, thrownAnswer } from '#sdk/handler/answers.js'
@@ -7,10 +7,12 @@ import { Invocation } from '#sdk/handler/invocation.js'
 import { failedLate } from '#sdk/workflow/mistakes.js'
 import { currentContext, enterContext, runInContext } from '../core/async-context.js'
 import { hasCallbacks, hasUnfinishedWork, readArrivedResponses, runDueTimers, runEventLoop } from '../core/event-loop.js'
+import { GracePeriod } from '../core/grace-period.js'
 import { runJobs, uncaught, watchJobs, watchLateErrors } from '../core/microtasks.js'
 import { endAttempt, runningAttempt, withAttempt } from '../core/owner.js'
 import { forgetVariablesOfAttempt } from '../node/environment.js'
-import { hasListeners, process } from '../node/process.js'
+import { process } from '../node/process.js'
+import { emitBeforeExit, emitExit, hasExitHooks } from './exit-hooks.js'
 import { createHost, endedError, revoke } from './host.js'
 import { handler, runTopLevel } from './top-level.js'
 import { loop } from './workflow-loop.js'
@@ -66,19 +68,20 @@ function whatIsStuck() {
 }
 
 function finishWork() {
-  runEventLoop(hasUnfinishedWork)
+  runLeftWork()
   if (hasExitHooks() && uncaught === undefined) {
-    // A hook may flush a buffer, so it has to run. It may also close a pool, so no job can follow it.
-    reuse.retireForExitHook()
-    process.emit('beforeExit', 0)
-    runEventLoop(hasUnfinishedWork)
-    process.emit('exit', 0)
+    emitBeforeExit()
+    runLeftWork()
+    emitExit()
   }
   throwIfUncaught()
   if (process.exitCode) throw retry(`the handler set process.exitCode to ${process.exitCode}`)
 }
 
-const hasExitHooks = () => hasListeners && process.listenerCount('beforeExit') + process.listenerCount('exit') > 0
+function runLeftWork() {
+  const grace = new GracePeriod()
+  runEventLoop(() => hasUnfinishedWork() || grace.hasWork(), grace)
+}
 
 /** Ends the attempt, but keeps its timers and connections. `context` is the one in which the attempt began. */
 function prepareNextAttempt(context) {

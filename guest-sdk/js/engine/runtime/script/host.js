@@ -3,6 +3,7 @@
 import { attempt, workflow } from '#native'
 import { milliseconds } from '#sdk/values/duration.js'
 import { process } from '../node/process.js'
+import { first } from './suspension.js'
 
 const ENDED = 'this `ctx` belongs to a job that has ended; use the one that `handle` was called with'
 
@@ -22,7 +23,9 @@ const live = {
   isCancelled: attempt.isCancelled,
   log: attempt.write,
   progress: attempt.progress,
+  withholdResult: attempt.withholdResult,
   enqueue,
+  first,
 }
 
 /** The prototype of every other host. */

@@ -2,6 +2,7 @@
 
 import { currentContext, runInContext } from '../core/async-context.js'
 import { afterMicrotasks, hasOwnUnfinishedWork } from '../core/event-loop.js'
+import { GracePeriod } from '../core/grace-period.js'
 import { watchers } from '../core/io.js'
 import { watchJobs } from '../core/microtasks.js'
 import { ownerOf, runAs, withoutOwner } from '../core/owner.js'
@@ -10,9 +11,18 @@ import { timers } from '../core/timers.js'
 
 const awaitsAnswer = (watcher) => watcher.hasRef() && watcher.isHandlerWaiting()
 
+/** Delays a suspension for the work that steps have left. */
+let grace
+
 export const loop = {
-  runHandler: (callback) => runAs('handler', callback),
-  runStep: (callback) => runAs('step', callback),
+  runHandler(callback) {
+    grace = undefined
+    return runAs('handler', callback)
+  },
+  runStep(callback) {
+    grace = undefined
+    return runAs('step', callback)
+  },
   runAside: (callback) => runInContext(withoutOwner(currentContext()), callback),
   afterMicrotasks,
   currentFrames: () => formatFrames(currentSites()),
@@ -28,7 +38,10 @@ export const loop = {
     return timer && formatFrames(timer.sites)
   },
 
-  isBusy: () => hasOwnUnfinishedWork() || watchers.values().some(awaitsAnswer),
+  isBusy() {
+    grace ??= new GracePeriod()
+    return hasOwnUnfinishedWork() || watchers.values().some(awaitsAnswer) || grace.hasWork()
+  },
 
   /** The host discards the instance instead. */
   unwind() {},

@@ -86,6 +86,11 @@ pub(super) mod functions {
     }
 
     #[rquickjs::function]
+    pub fn withhold_result(reason: String) {
+        context::withhold_result(&reason);
+    }
+
+    #[rquickjs::function]
     pub fn returned(result: String) {
         context::returned(&result);
     }

@@ -58,7 +58,11 @@ pub(super) mod functions {
     }
 
     #[rquickjs::function]
-    pub fn patched(id: String, parent: Option<String>) -> bool {
+    pub fn patched(id: String, parent: Option<String>, is_retired: bool) -> bool {
+        if is_retired {
+            workflow::retire_patch(&id, parent.as_deref());
+            return true;
+        }
         workflow::patched(&id, parent.as_deref())
     }
 

@@ -39,7 +39,8 @@ export class FakeHost {
     const end = (outcome) => {
       throw this.#end(outcome)
     }
-    this.#store = new FakeStore({ ...options, maxAttempts: job.maxAttempts }, this.#events, this.#followUps, end)
+    const rules = { ...options, maxAttempts: job.maxAttempts }
+    this.#store = new FakeStore(rules, this.#events, this.#followUps, end, earlier && earlier.#store)
     this.#invocation = new Invocation({ job, ...this.#functions(options, records) }, this.#loop)
     this.context = Object.assign(this.#invocation.context, records, {
       followUps: this.#followUps.committed,
@@ -86,6 +87,7 @@ export class FakeHost {
     const store = this.#store
     const effects = {
       log: (level, message) => void lines.push(`${level}: ${message}`),
+      withholdResult: (reason) => void lines.push(`warn: the result is withheld, because ${reason}`),
       enqueue: (step, job) => this.#followUps.enqueue(step, job),
       progress: (percent, message) => void shown.push([percent, message]),
       ...Object.fromEntries(STORE_FUNCTIONS.map((name) => [name, store[name].bind(store)])),

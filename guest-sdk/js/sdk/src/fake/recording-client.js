@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { Client } from '../client/client.js'
 import { refusal, validate } from '../client/refusals.js'
 import { JobqError } from '../errors.js'
-import { decode, jsonArray } from '../values/json.js'
+import { decode, encode, jsonArray } from '../values/json.js'
 
 /** @import { Enqueued } from '../client/client.js' */
 /** @import { HttpOptions } from '../client/http/enqueuer.js' */
@@ -97,7 +97,11 @@ export class RecordingClient extends Client {
    */
   deliver({ job, name, value }, driver) {
     const id = this.#idOf(job)
-    const duplicate = this.signals.some((sent) => sent.name === name && this.#idOf(sent.job) === id)
+    const earlier = this.signals.find((sent) => sent.name === name && this.#idOf(sent.job) === id)
+    const duplicate = earlier !== undefined
+    if (duplicate && encode(earlier.value, 'value') !== value) {
+      throw refusal(409, 'conflicting_signal', `job ${id} already has the signal \`${name}\`, with another value`)
+    }
     if (!duplicate) this.signals.push({ job, name, value: decode(value) })
     return driver?.isSynchronous ? { id, name, duplicate } : Promise.resolve({ id, name, duplicate })
   }
@@ -130,7 +134,12 @@ export class RecordingClient extends Client {
       this.jobs.push(job)
       return { id: job.id, added: true, replaced: false }
     }
-    if (options.replace) Object.assign(holder, job, { id: holder.id })
+    if (options.replace) {
+      if (encode(holder.payload, 'payload') !== payload) {
+        this.signals = this.signals.filter((sent) => this.#idOf(sent.job) !== holder.id)
+      }
+      Object.assign(holder, job, { id: holder.id })
+    }
     return { id: holder.id, added: false, replaced: options.replace === true }
   }
 }

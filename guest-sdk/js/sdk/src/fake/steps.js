@@ -9,6 +9,8 @@ import { decode, encode } from '../values/json.js'
 
 const MAX_NAME_BYTES = 128
 const MAX_VALUE_BYTES = 512 << 10
+const MAX_TOTAL_BYTES = 16 << 20
+const MAX_STEPS = 1000
 
 /** The snooze of a wait that has no deadline. */
 const INDEFINITELY = 366 * 86_400_000
@@ -17,6 +19,15 @@ const INDEFINITELY = 366 * 86_400_000
 const POLL_MS = 250
 
 const hasOutcome = (step) => step?.value !== undefined || step?.failure !== undefined
+
+const sizeOf = (value) => (value === undefined ? 0 : Buffer.byteLength(encode(value, 'value')))
+
+/** Whether a wait with these arguments can have stored this value. */
+function isValueOf(stored, for_ms, ids) {
+  const storedIds = stored?.jobs?.map?.(({ id }) => id)
+  if (ids !== undefined) return isDeepStrictEqual(storedIds, ids)
+  return for_ms === undefined ? stored === 'timed_out' || stored?.signal !== undefined : typeof stored === 'number'
+}
 
 export class FakeStore {
   /** types.ts describes these as `FakeSteps`. */
@@ -27,16 +38,27 @@ export class FakeStore {
   #postponed = new Set()
   /** The steps and waits that were reached after a job was enqueued outside every step. */
   #reachedAfterFollowUps = new Set()
+  /** The names that attempts have used for steps, and for waits. What a test has supplied is in neither. */
+  #begun
+  #waits
+  /** The size of all values in bytes. */
+  #total
   #patches = new Map()
   #options
   #events
   #followUps
   #end
 
-  /** @param end ends the attempt with an outcome, and doesn't return */
-  constructor(options, events, followUps, end) {
+  /**
+   * @param end ends the attempt with an outcome, and doesn't return
+   * @param earlier the store of the previous attempt, if any
+   */
+  constructor(options, events, followUps, end, earlier) {
     this.steps = structuredClone(options.after?.steps ?? options.steps ?? {})
-    this.#unreached = new Set(Object.keys(this.steps).filter((name) => !name.startsWith('patch:')))
+    this.#begun = new Set(earlier && earlier.#begun)
+    this.#waits = new Set(earlier && earlier.#waits)
+    this.#total = Object.values(this.steps).reduce((total, { value }) => total + sizeOf(value), 0)
+    this.#unreached = new Set(Object.keys(this.steps).filter((name) => !name.startsWith('retired:')))
     this.#options = options
     this.#events = events
     this.#followUps = followUps
@@ -59,21 +81,24 @@ export class FakeStore {
   checkRetraced(action, parent) {
     const missed = this.#findUnreached(parent)
     if (missed === undefined) return
-    this.#end(retry(`the replay has left its history: it ${action} without reaching \`${missed}\``))
+    const remedy = missed.startsWith('patch:') ? '; restore the call of `patched`, or call `retirePatch` in its place' : ''
+    this.#diverge(`it ${action} without reaching \`${missed}\`${remedy}`)
   }
 
   begin(name, parent, once) {
     this.#checkName('step', name)
+    this.#checkParent(name, parent)
     const step = this.steps[name]
+    if (this.#waits.has(name)) this.#diverge(`\`${name}\` is a step, but was a wait`)
     if (step?.value !== undefined) return { state: 'finished', value: encode(step.value, 'value') }
     if (step?.failure !== undefined) return { state: 'failed', failure: step.failure }
     this.checkRetraced(`began \`${name}\``, parent)
-    if (this.steps[parent]?.once) this.#refuse('step', name, "a step that runs only once can't contain steps")
     if (step?.until > this.#now()) return { state: 'backoff' }
 
     const { tries = 0, failures = 0 } = step ?? {}
     if (once && tries > failures) this.#end(fatal(`step \`${name}\` was interrupted in an earlier attempt`))
-    this.steps[name] = { tries: tries + 1, failures, ...(parent && { parent }), ...(once && { once }) }
+    this.#record(name, { tries: tries + 1, failures, ...(parent && { parent }), ...(once && { once }) })
+    this.#begun.add(name)
     this.#followUps.beginTry(name)
     return { state: 'open', earlier_tries: tries }
   }
@@ -99,12 +124,17 @@ export class FakeStore {
     return undefined
   }
 
-  patched(id, parent) {
-    const name = `patch:${id}`
-    this.#checkName('step', name)
-    if (!this.#patches.has(id)) this.#patches.set(id, name in this.steps || this.#findUnreached(parent) === undefined)
-    if (this.#patches.get(id)) this.steps[name] ??= { value: true, turn: this.#nextTurn() }
-    return this.#patches.get(id)
+  patched(id, parent, isRetired) {
+    if (this.#patches.has(id)) return this.#patches.get(id)
+    const [marker, retired] = [`patch:${id}`, `retired:${id}`]
+    this.#checkName('patch', marker)
+    this.#checkParent(marker, parent)
+    this.#unreached.delete(marker)
+    const isRecorded = marker in this.steps || retired in this.steps
+    const isNew = !isRecorded && this.#findUnreached(parent) === undefined
+    if (isNew) this.#record(isRetired ? retired : marker, { value: true, turn: this.#nextTurn(), ...(parent && { parent }) })
+    this.#patches.set(id, isRecorded || isNew)
+    return isRecorded || isNew
   }
 
   /** Of the waits that are over, signals and jobs come first, in their order, and then deadlines. */
@@ -116,7 +146,9 @@ export class FakeStore {
 
     const now = this.#now()
     for (const { name, for_ms, timeout_ms } of waits) {
-      this.steps[name] ??= { until: now + (for_ms ?? timeout_ms ?? Infinity) }
+      if (name in this.steps) continue
+      this.#record(name, { until: now + (for_ms ?? timeout_ms ?? Infinity) })
+      this.#waits.add(name)
     }
     const left = ({ name }) => this.steps[name].until - now
     const byDeadline = waits.toSorted((a, b) => left(a) - left(b) || 0)
@@ -154,6 +186,21 @@ export class FakeStore {
     this.#end(fatal(`${kind} \`${name}\` was refused: ${why}`))
   }
 
+  #diverge(how) {
+    this.#end(retry(`the replay has left its history: ${how}`))
+  }
+
+  #record(name, step) {
+    if (!(name in this.steps) && Object.keys(this.steps).length >= MAX_STEPS) {
+      this.#refuse('step', name, `a job can have at most ${MAX_STEPS} steps`)
+    }
+    this.steps[name] = step
+  }
+
+  #checkParent(name, parent) {
+    if (this.steps[parent]?.once) this.#refuse('step', name, "a step that runs only once can't contain steps")
+  }
+
   #checkName(kind, name) {
     const bytes = Buffer.byteLength(name)
     if (bytes === 0 || bytes > MAX_NAME_BYTES) {
@@ -161,21 +208,16 @@ export class FakeStore {
     }
   }
 
-  #checkWait({ name, for_ms, ids }) {
+  #checkWait({ name, for_ms, ids, backoff }) {
     this.#checkName('wait', name)
+    if (!backoff && this.#begun.has(name)) this.#diverge(`\`${name}\` is a wait, but was a step`)
     const stored = this.steps[name]?.value
-    let refusal
     if (stored === undefined) {
-      refusal = ids && this.#events.refusal(ids)
-    } else if (ids !== undefined) {
-      const storedIds = stored?.jobs?.map?.(({ id }) => id)
-      if (!isDeepStrictEqual(storedIds, ids)) refusal = 'an earlier attempt used this name for other jobs'
-    } else {
-      const isSignal = stored === 'timed_out' || stored?.signal !== undefined
-      const isSameKind = for_ms === undefined ? isSignal : typeof stored === 'number'
-      if (!isSameKind) refusal = 'an earlier attempt used this name for another kind of step'
+      const refusal = ids && this.#events.refusal(ids)
+      if (refusal !== undefined) this.#refuse('wait', name, refusal)
+    } else if (!isValueOf(stored, for_ms, ids)) {
+      this.#diverge(`an earlier attempt used the name \`${name}\` for another kind of wait, or for other jobs`)
     }
-    if (refusal !== undefined) this.#refuse('wait', name, refusal)
   }
 
   /** The step value of a wait, or undefined if it isn't over. */
@@ -197,6 +239,10 @@ export class FakeStore {
   }
 
   #commit(name, outcome) {
+    this.#total += sizeOf(outcome.value)
+    if (this.#total > MAX_TOTAL_BYTES) {
+      this.#refuse('step', name, `the values of the job's steps would have more than ${MAX_TOTAL_BYTES} bytes`)
+    }
     if (this.#options.crashIn === name) this.#end({ tag: 'crashed', val: `crashed before step \`${name}\` was stored` })
     const { parent } = this.steps[name]
     this.steps[name] = { ...outcome, turn: this.#nextTurn(), ...(parent && { parent }) }

@@ -18,12 +18,13 @@
  * @property {(percent: number, message: string) => void} progress
  * @property {(step: string | undefined, job: EncodedJob) => string} enqueue returns the id of a job that belongs to
  *   `step`, or else to the attempt
+ * @property {(reason: string) => void} withholdResult
  * @property {() => Reply<string[]>} history
  * @property {(names: string[]) => void} reach
  * @property {(name: string, parent: string | undefined, once: boolean) => Reply<StepState>} begin
  * @property {(name: string, json: string) => Reply<void>} finish
  * @property {(name: string, request: FailedTry & { tries?: number }) => Reply<Failure | null | undefined>} fail
- * @property {(id: string, parent: string | undefined) => Reply<boolean>} patched
+ * @property {(id: string, parent: string | undefined, isRetired: boolean) => Reply<boolean>} patched also `retire-patch`
  * @property {(waits: WaitRequest[], suspends: boolean) => Reply<FirstWait>} first `wait-for-first` or `poll-waits`
  * @property {(message: string) => unknown} abort makes the job dead, and returns the error to unwind with
  */

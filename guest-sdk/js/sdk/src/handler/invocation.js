@@ -1,6 +1,6 @@
 // One call of a handler: from the payload's JSON to the result's. The sandbox, a worker and the fake all use this.
 
-import { decode } from '../values/json.js'
+import { decode, UnfinishedValue } from '../values/json.js'
 import { Workflow } from '../workflow/workflow.js'
 import { fatal, throwIfAnswer } from './answers.js'
 import { createContext } from './context.js'
@@ -64,7 +64,23 @@ export class Invocation {
     if (this.startedWorkflow !== undefined) await this.startedWorkflow.end('result' in this.ending)
     if (this.#stopped) throw this.#stopped.error
     if ('error' in this.ending) throw this.ending.error
-    return encodeResult(this.ending.result)
+    const json = this.#encodeResult(this.ending.result)
+    this.startedWorkflow?.checkChildren()
+    return json
+  }
+
+  /** @param {unknown} result */
+  #encodeResult(result) {
+    throwIfAnswer(result)
+    try {
+      return encodeReturned(result, 'result')
+    } catch (error) {
+      const { message } = /** @type {Error} */ (error)
+      // Another attempt would only return the same result.
+      if (error instanceof UnfinishedValue) throw fatal(`the result cannot be written as JSON: ${message}`)
+      this.host.withholdResult(`it can't be written as JSON: ${message}`.toWellFormed())
+      return 'null'
+    }
   }
 }
 
@@ -74,16 +90,5 @@ function parsePayload(json) {
     return decode(json)
   } catch (error) {
     throw fatal(`bad payload: ${/** @type {Error} */ (error).message}`)
-  }
-}
-
-/** @param {unknown} result */
-function encodeResult(result) {
-  throwIfAnswer(result)
-  try {
-    return encodeReturned(result, 'result')
-  } catch (error) {
-    // Another attempt would repeat the work, only to return the same result.
-    throw fatal(`the result cannot be written as JSON: ${/** @type {Error} */ (error).message}`)
   }
 }

@@ -1,6 +1,6 @@
 // The JSON of what a handler or a step has returned.
 
-import { encode } from '../values/json.js'
+import { encode, UnfinishedValue } from '../values/json.js'
 
 /**
  * @param {any} value
@@ -10,7 +10,7 @@ import { encode } from '../values/json.js'
 export function encodeReturned(value, name) {
   const isIterator = typeof value?.next === 'function' && (Symbol.iterator in value || Symbol.asyncIterator in value)
   if (isIterator || typeof value === 'function') {
-    throw new TypeError("it is a function or an iterator, whose code hasn't run; use an `async` function")
+    throw new UnfinishedValue("it is a function or an iterator, whose code hasn't run; use an `async` function")
   }
   return encode(value, name)
 }

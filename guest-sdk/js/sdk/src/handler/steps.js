@@ -33,7 +33,8 @@ export class SignalTimeout extends Error {
 export const STEP_FUNCTIONS = {
   step: strict('step', (workflow, name, work, options) => workflow.step(name, work, options, false)),
   stepOnce: strict('stepOnce', (workflow, name, work, options) => workflow.step(name, work, options, true)),
-  patched: strict('patched', (workflow, id) => workflow.patched(id)),
+  patched: strict('patched', (workflow, id) => workflow.patch(id, false)),
+  retirePatch: strict('retirePatch', (workflow, id) => workflow.patch(id, true)),
   sleep: strict('sleep', (workflow, name, duration) =>
     workflow.wait({ name, for_ms: milliseconds(duration) }, () => undefined),
   ),
@@ -89,6 +90,8 @@ function waitForJobs(workflow, name, ids, options) {
     return workflow.refuse(`the wait \`${name}\` needs an array of job ids: write \`ctx.waitForJobs(name, [id])\``)
   }
   return workflow.wait({ name, ids: copy }, ({ jobs = [] }) =>
-    jobs.map(({ id, status, result, error }) => ({ id, status, result: decode(result ?? 'null'), error })),
+    workflow.failedChildren.watch(
+      jobs.map(({ id, status, result, error }) => ({ id, status, result: decode(result ?? 'null'), error })),
+    ),
   )
 }

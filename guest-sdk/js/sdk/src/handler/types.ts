@@ -119,6 +119,11 @@ export interface Context {
    */
   patched(id: string): Promise<boolean>
   /**
+   * Takes the place of `patched` once only the new branch is left. Jobs that have taken that branch can't continue
+   * without one of the two calls. Remove this call when they have all finished.
+   */
+  retirePatch(id: string): Promise<void>
+  /**
    * Waits durably, without holding a slot. The first call stores the wake-up time as a step. Once nothing else can make
    * progress, the attempt ends as snoozed: the sandbox stops the handler, and a worker unwinds it with a
    * `JobCancelled`. Sleeps, waits and steps can be raced and combined with each other, but not with timers or I/O.
@@ -175,7 +180,10 @@ type StoredProperty<T> = unknown extends T ? T : T extends undefined ? undefined
 export interface FinishedJob<T = unknown> {
   id: string
   status: 'completed' | 'dead' | 'cancelled'
-  /** The parsed result; null if the job didn't complete or returned nothing. */
+  /**
+   * The parsed result; null if the job didn't complete or returned nothing. If you use the result of a job that didn't
+   * complete without reading its `status` or `error`, your job is dead.
+   */
   result: T | null
   /** Why the job is dead or cancelled, if that is known. */
   error: string | null

@@ -12,9 +12,16 @@ const REMEDIES = {
   Set: 'use `[...set]`',
 }
 
+/** The kinds of objects that stand for work which may not have been done. */
+const UNFINISHED = ['AsyncGenerator', 'Generator', 'Promise']
+
+/** A value can't be encoded, because its work may not have been done. */
+export class UnfinishedValue extends TypeError {}
+
 /** Collects the path to a value while the encoder unwinds. */
 class Unencodable extends Error {
   path = ''
+  isUnfinished = false
 }
 
 /**
@@ -28,8 +35,9 @@ export function encode(value, name) {
   try {
     return write(value, []) ?? 'null'
   } catch (error) {
-    if (error instanceof Unencodable) throw new TypeError(`${name}${error.path} ${error.message}`)
-    throw error
+    if (!(error instanceof Unencodable)) throw error
+    const message = `${name}${error.path} ${error.message}`
+    throw error.isUnfinished ? new UnfinishedValue(message) : new TypeError(message)
   }
 }
 
@@ -84,7 +92,9 @@ function writeObject(value, ancestors) {
   // Handlers and steps often return their last `fetch`. The body can't be stored, but later code may test the status.
   if (kind === 'Response') return write({ ok: value.ok, status: value.status, statusText: value.statusText }, ancestors)
   if (Object.hasOwn(REMEDIES, kind)) {
-    throw new Unencodable(`has the type ${kind}, which JSON can't represent: ${REMEDIES[kind]}`)
+    const error = new Unencodable(`has the type ${kind}, which JSON can't represent: ${REMEDIES[kind]}`)
+    error.isUnfinished = UNFINISHED.includes(kind)
+    throw error
   }
   let members = ''
   for (const key of Object.keys(value)) {

@@ -1,13 +1,13 @@
 import { inspect } from 'node:util'
 
-import { ApiError, JobCancelled, LeaseLost } from '../errors.js'
+import { ApiError, JobCancelled, LeaseLost, TooLarge } from '../errors.js'
 import { messageOf, Misuse, thrownAnswer } from '../handler/answers.js'
 import { Invocation } from '../handler/invocation.js'
 import { jsonArray } from '../values/json.js'
 import { failedLate } from '../workflow/mistakes.js'
 import { NodeLoop } from '../workflow/node-loop.js'
 import { HttpHost } from './host.js'
-import { MAX_ERROR_LENGTH, resultMember } from './redaction.js'
+import { MAX_ERROR_LENGTH, resultMember, withheldMember } from './redaction.js'
 import { rejectionsReported, watchRejections } from './rejections.js'
 import { isRefusedStep } from './reporter.js'
 import { watchRequests } from './requests.js'
@@ -25,10 +25,11 @@ import { Updates } from './updates.js'
  * @property {string} fields the members of the JSON body other than the lease
  * @property {boolean} [canBatch]
  * @property {string} [error]
+ * @property {(reason: string) => Report} [withoutResult] returns the same completion with its result withheld
  */
 
-/** Milliseconds until a job that was handed back runs again. */
-const REQUEUE_DELAY = 100
+/** How many milliseconds an attempt waits for the HTTP requests that its handler hasn't awaited. */
+const REQUEST_GRACE = 2000
 
 /** If an attempt ends for one of these reasons, its handler may still run until its timeout. */
 const KEEP_DEADLINE = ['cancelled', 'suspended', 'failed']
@@ -155,6 +156,7 @@ export class Attempt {
       const call = () => this.#invocation.run(handle, this.#raw.payload)
       const result = await watchRejections(call, (reason) => this.#onRejection(reason))
       await rejectionsReported()
+      if (this.#loop.isBusy()) await this.#finishRequests()
       if (this.#rejection) throw this.#rejection
       return completion(result, this.#host, this.#reporter.secrets)
     } catch (error) {
@@ -164,6 +166,18 @@ export class Attempt {
       this.#invocation.stop(HANDLER_HAS_ENDED)
       // No timer can fire while a handler blocks the event loop.
       if (performance.now() >= this.deadline) this.cancel('timed_out')
+    }
+  }
+
+  /** Lets the failure of a request that nothing awaits fail the attempt. A slower request continues in the process. */
+  async #finishRequests() {
+    const signal = AbortSignal.timeout(Math.floor(Math.min(REQUEST_GRACE, this.#host.remainingMs() / 2)))
+    while (this.#loop.isBusy() && !signal.aborted) {
+      await new Promise((resolve) => {
+        this.#loop.onResponse = () => resolve(undefined)
+        signal.onabort = resolve
+      })
+      await rejectionsReported()
     }
   }
 
@@ -214,7 +228,7 @@ export class Attempt {
    * @param {Report} report
    * @returns {Promise<string | undefined>}
    */
-  async report({ action, fields, canBatch, error }) {
+  async report({ action, fields, canBatch, error, withoutResult }) {
     const send = () => (canBatch ? this.#reporter.complete(this.#body(fields)) : this.#send(action, fields))
     try {
       if (this.#updates) await this.flushAll({ outlastsLock: true })
@@ -222,6 +236,7 @@ export class Attempt {
     } catch (refusal) {
       if (!(refusal instanceof ApiError) || refusal instanceof LeaseLost) throw refusal
       if (isRefusedStep(refusal)) return refusal.detail
+      if (refusal instanceof TooLarge && withoutResult) return this.report(withoutResult('it is too large to send'))
       const reason = `${action === 'complete' ? 'the result' : (error ?? 'the snooze')} was refused: ${refusal.message}`
       // Another attempt would repeat the work, only to return the same result.
       await this.request('fail', failed(reason, { retry: action !== 'complete' }).fields)
@@ -229,9 +244,9 @@ export class Attempt {
     }
   }
 
-  /** Hands the job back without counting the attempt. */
+  /** Hands back a job whose handler hasn't ended. The daemon decides whether it may run again. */
   requeue() {
-    return this.#send('snooze', `"for_ms":${REQUEUE_DELAY}`)
+    return this.#send('requeue', '')
   }
 
   /**
@@ -268,9 +283,19 @@ const notAwaited = (cause) =>
  * @param {Secrets} secrets
  * @returns {Report}
  */
-function completion(result, { followUps, reached }, secrets) {
-  let fields = resultMember(secrets, result)
-  if (reached.length > 0) fields += `,"reached":${JSON.stringify(reached)}`
+function completion(result, host, secrets) {
+  const withoutResult = (/** @type {string} */ reason) => completionWith(withheldMember(secrets, reason), host)
+  if (host.withheld !== undefined) return withoutResult(host.withheld)
+  return { ...completionWith(resultMember(secrets, result), host), withoutResult }
+}
+
+/**
+ * @param {string} member for the result
+ * @param {HttpHost} host
+ * @returns {Report}
+ */
+function completionWith(member, { followUps, reached }) {
+  const fields = reached.length > 0 ? `${member},"reached":${JSON.stringify(reached)}` : member
   if (followUps.length === 0) return { action: 'complete', fields, canBatch: true }
   return { action: 'complete', fields: `${fields},"enqueue":${jsonArray(followUps)}` }
 }

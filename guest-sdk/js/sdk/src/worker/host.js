@@ -1,6 +1,7 @@
 // The `Host` of a handler in a worker, on the daemon's HTTP API.
 
-import { randomUUID } from 'node:crypto'
+import { hash, randomUUID } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
 
 import { ApiError, DatabaseLocked, LeaseLost } from '../errors.js'
 import { Misuse } from '../handler/answers.js'
@@ -8,7 +9,7 @@ import { isForSignal } from '../handler/host.js'
 import { jsonArray } from '../values/json.js'
 import { isRefusedStep } from './reporter.js'
 
-/** @import { Host } from '../handler/host.js' */
+/** @import { Host, WaitRequest } from '../handler/host.js' */
 /** @import { Attempt } from './attempt.js' */
 /** @import { Secrets } from './secrets.js' */
 
@@ -22,8 +23,10 @@ export class HttpHost {
   #startedAt = Date.now()
   #attempt
   #secrets
-  /** The steps whose outcomes earlier attempts have stored. @type {Set<string>} */
-  #stored = new Set()
+  /** The outcomes that earlier attempts have stored, by name. @type {Map<string, any>} */
+  #stored = new Map()
+  /** How many jobs of each type were enqueued outside every step. @type {Map<string, number>} */
+  #outsideSteps = new Map()
   /** The answers of `patched`, cached because the daemon stores only `true`. @type {Map<string, boolean>} */
   #patches = new Map()
   /** The jobs that the latest try of each step has enqueued. @type {Map<string, FollowUp[]>} */
@@ -38,6 +41,8 @@ export class HttpHost {
   reached = []
   /** The jobs to add when the attempt completes. @type {FollowUp[]} */
   followUps = []
+  /** Why the result isn't sent. @type {string | undefined} */
+  withheld
 
   /**
    * @param {any} claimed a job of a claim
@@ -94,7 +99,7 @@ export class HttpHost {
           `stored; grant the secret to \`${this.#secrets.redact(type)}\` as well`,
       )
     }
-    const id = uuidV7()
+    const id = step === undefined ? this.#nextStableId(type) : uuidV7(Date.now(), randomUUID())
     const job = { id, json: `{"id":"${id}",${json.slice(1)}` }
     if (step !== undefined) {
       this.#jobsOfSteps.get(step)?.push(job)
@@ -107,10 +112,25 @@ export class HttpHost {
     return id
   }
 
+  /**
+   * Returns an id that is the same in every attempt. A step may pass it on, although only the last attempt adds the job.
+   * @param {string} type
+   */
+  #nextStableId(type) {
+    const number = this.#outsideSteps.get(type) ?? 0
+    this.#outsideSteps.set(type, number + 1)
+    return uuidV7(new Date(this.#claimed.created_at).getTime(), hash('sha256', `${type} ${number} ${this.job.id}`))
+  }
+
+  /** @type {Host['withholdResult']} */
+  withholdResult(reason) {
+    this.withheld = reason
+  }
+
   async history() {
     if (!this.#claimed.has_steps) return []
-    const { names } = await this.#request('history', '', "the job's steps can't be read")
-    this.#stored = new Set(names)
+    const { names, outcomes } = await this.#request('history', '', "the job's steps can't be read")
+    for (const outcome of outcomes) this.#stored.set(outcome.name, outcome)
     return names
   }
 
@@ -123,8 +143,10 @@ export class HttpHost {
   /** @type {Host['begin']} */
   async begin(name, parent, once) {
     this.#refuseSecret(`step \`${name}\``, 'name', name)
+    const { kind, value, failure } = this.#stored.get(name) ?? {}
+    if (kind === 'step') return failure ? { state: 'failed', failure } : { state: 'finished', value }
     this.#jobsOfSteps.set(name, [])
-    const fields = members({ name, parent, once, reached: this.#reachedUnlessStored(name), stopping: this.#isStopping })
+    const fields = members({ name, parent, once, reached: this.reached, stopping: this.#isStopping })
     return this.#request('begin', fields, `step \`${name}\` was refused`)
   }
 
@@ -149,11 +171,11 @@ export class HttpHost {
   }
 
   /** @type {Host['patched']} */
-  async patched(id, parent) {
+  async patched(id, parent, retired) {
     this.#refuseSecret(`the patch \`${id}\``, 'name', id)
     const known = this.#patches.get(id)
     if (known !== undefined) return known
-    const fields = members({ id, parent, reached: this.reached })
+    const fields = members({ id, parent, retired, reached: this.reached })
     const { patched } = await this.#request('patched', fields, `the patch \`${id}\` was refused`)
     this.#patches.set(id, patched)
     return patched
@@ -166,11 +188,12 @@ export class HttpHost {
       this.#checkCommitted(name, ids)
     }
     const [{ name }] = waits
+    const stored = this.#stored.get(name)
+    if (waits.length === 1 && stored !== undefined && isOutcomeOf(waits[0], stored)) return { index: 0, ...stored }
     const problem = `the wait \`${name}\` was refused`
     if (suspends) await this.#explainErrors(this.#attempt.flushAll(), problem)
-    const reached = waits.length === 1 ? this.#reachedUnlessStored(name) : this.reached
     const followsEnqueue = waits.some((wait) => isForSignal(wait) && this.#reachedAfterFollowUps.has(wait.name))
-    const state = { reached, stopping: this.#isStopping, follows_enqueue: followsEnqueue }
+    const state = { reached: this.reached, stopping: this.#isStopping, follows_enqueue: followsEnqueue }
     const response = await this.#request('wait-for-first', members({ waits, poll: !suspends, ...state }), problem)
     if (typeof response.index === 'number') this.#noteEnd()
     if (!response.suspended) return response
@@ -199,14 +222,6 @@ export class HttpHost {
   /** Called when a step or a wait has ended, so that the steps that it makes ready begin together or not at all. */
   #noteEnd() {
     this.#isStopping = this.#attempt.isWorkerStopping()
-  }
-
-  /**
-   * The daemon doesn't check a replayed step, so its request can omit this list, which grows with every step.
-   * @param {string} name
-   */
-  #reachedUnlessStored(name) {
-    return this.#stored.has(name) ? undefined : this.reached
   }
 
   /**
@@ -250,10 +265,28 @@ export class HttpHost {
   }
 }
 
-/** A UUID that starts with the time, like those that the daemon generates. */
-function uuidV7() {
-  const time = Date.now().toString(16).padStart(12, '0')
-  return `${time.slice(0, 8)}-${time.slice(8)}-7${randomUUID().slice(15)}`
+/**
+ * Whether a stored outcome fits a wait. If it doesn't, the daemon has to report that the replay has left its history.
+ * @param {WaitRequest} wait
+ * @param {{ kind: string, jobs: { id: string }[] }} outcome
+ */
+function isOutcomeOf(wait, { kind, jobs }) {
+  if (kind === 'sleep') return wait.for_ms !== undefined
+  if (kind === 'signal') return isForSignal(wait)
+  const ids = jobs.map(({ id }) => id)
+  return kind === 'jobs' && isDeepStrictEqual(wait.ids, ids)
+}
+
+/**
+ * A UUID that starts with the time, like those that the daemon generates.
+ * @param {number} ms
+ * @param {string} random hexadecimal digits, of which the first 20 are used
+ */
+function uuidV7(ms, random) {
+  const bytes = Buffer.from(ms.toString(16).padStart(12, '0') + random.replaceAll('-', '').slice(0, 20), 'hex')
+  bytes[6] = 0x70 | (bytes[6] & 0x0f)
+  bytes[8] = 0x80 | (bytes[8] & 0x3f)
+  return bytes.toString('hex').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }
 
 /**

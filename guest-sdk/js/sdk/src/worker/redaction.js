@@ -42,7 +42,16 @@ export function redactRequest(secrets, action, body) {
  */
 export function resultMember(secrets, result) {
   const name = secrets.wholeIn(result)
-  return name === undefined ? `"result":${result}` : `"withheld_secret":${JSON.stringify(name)}`
+  return name === undefined ? `"result":${result}` : withheldMember(secrets, `it contains the secret ${name}`)
+}
+
+/**
+ * @param {Secrets} secrets
+ * @param {string} reason
+ */
+export function withheldMember(secrets, reason) {
+  const text = secrets.redact(reason.slice(0, MAX_ERROR_LENGTH).toWellFormed(), MAX_ERROR_LENGTH)
+  return `"withheld":${JSON.stringify(text)}`
 }
 
 /**

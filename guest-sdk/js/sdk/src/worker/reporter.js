@@ -32,7 +32,7 @@ const MAX_CONNECTIONS = 64
 const LOCK_TIMEOUT = 5000
 
 /** The requests that end an attempt. They wait for the lock without a limit, because no handler waits for them. */
-const OUTCOMES = ['complete', 'fail', 'snooze', 'step/abort']
+const OUTCOMES = ['complete', 'fail', 'requeue', 'snooze', 'step/abort']
 
 /** Sends the requests of `/v1/work` that concern one attempt. */
 export class Reporter {
@@ -173,7 +173,7 @@ const RESPONSES = {
   'step/begin': (body) => typeof body?.state === 'string' && hasValue(body),
   'step/fail': (body) => typeof body?.failure === 'object',
   'step/patched': (body) => typeof body?.patched === 'boolean',
-  'step/history': (body) => Array.isArray(body?.names),
+  'step/history': (body) => Array.isArray(body?.names) && Array.isArray(body.outcomes),
   'step/wait-for-first': (body) => typeof body?.suspended === 'boolean' && hasValue(body) && Array.isArray(body.jobs),
 }
 

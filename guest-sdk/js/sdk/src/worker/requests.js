@@ -34,5 +34,6 @@ function onRequest({ request }) {
 
 /** @param {any} message */
 function onResponse({ request }) {
-  senders.get(request)?.requests.delete(request)
+  const loop = senders.get(request)
+  if (loop?.requests.delete(request)) loop.onResponse()
 }

@@ -232,7 +232,7 @@ export class Worker {
 
   /** @param {Attempt} attempt */
   async #requeue(attempt) {
-    this.#logger.warn(`${attempt.label} hasn't finished, and will run again later`)
+    this.#logger.warn(`${attempt.label} hasn't finished, and is handed back`)
     await this.#api.retry(() => attempt.requeue()).catch((error) => this.#logger.warn(`${attempt.label}: ${error}`))
     attempt.cancel('stopping')
   }

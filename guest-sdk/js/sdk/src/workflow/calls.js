@@ -59,12 +59,15 @@ export class Call {
    * @param {() => unknown} read
    */
   settle(read) {
+    let isFailure = false
     try {
       this.#resolve(read())
     } catch (error) {
+      isFailure = true
       this.#reject(error)
     }
     this.scope.pending.delete(this)
+    if (!(this instanceof Patch)) this.scope.noteOutcome(isFailure)
   }
 
   /** @param {unknown} error */
@@ -110,5 +113,7 @@ export class Wait extends Call {
   }
 }
 
-/** A call of `patched`. Its name is the id. */
-export class Patch extends Call {}
+/** A call of `patched` or `retirePatch`. Its name is the id. */
+export class Patch extends Call {
+  isRetired = false
+}

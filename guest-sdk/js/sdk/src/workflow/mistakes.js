@@ -27,9 +27,15 @@ export const timerBeside = (pending, frames) =>
 export const notAwaited = (name, moment) =>
   `\`${name}\` wasn't awaited before ${moment}; write \`await\`, or combine it with \`Promise.all\` or \`Promise.race\``
 
-/** @type {(step: string) => string} */
-export const skipped = (step) =>
-  `step \`${step}\` didn't run, because the handler had already returned; await everything that the job needs`
+/** @type {(name: string, moment: string) => string} */
+export const abandoned = (name, moment) =>
+  `step \`${name}\` hadn't begun when ${moment}; await the function that calls it, and use \`for … of\` or ` +
+  '`Promise.all` instead of `forEach(async …)`'
+
+/** @param {import('../handler/types.js').FinishedJob} job */
+export const uncheckedResult = ({ id, status, error }) =>
+  `the handler used the result of job ${id}, which is ${status} and has none; check its \`status\` first, or retry ` +
+  `that job and then this one${error ? `. Its error: ${error}` : ''}`
 
 /** @type {(name: unknown) => string} */
 export const invalidName = (name) => `the name of a step, wait or patch is not a well-formed string: ${String(name)}`

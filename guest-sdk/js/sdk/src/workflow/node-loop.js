@@ -30,6 +30,8 @@ export class NodeLoop {
 
   /** The I/O in flight that is known to be the handler's. @type {Set<object>} */
   requests = new Set()
+  /** Called when one of `requests` has ended. */
+  onResponse = () => {}
   /** The handler's timers, each with the place where it was set. @type {Map<any, Error>} */
   #timers = new Map()
   /** The size of `#timers` at which the finished ones are removed next. */

@@ -9,7 +9,7 @@ import { setImmediate } from 'node:timers/promises'
 import { failedTry, logText, Misuse } from '../handler/answers.js'
 import { StepFailed } from '../handler/failure.js'
 import { decode } from '../values/json.js'
-import { Step, Wait } from './calls.js'
+import { Patch, Step, Wait } from './calls.js'
 import * as mistakes from './mistakes.js'
 import { Try } from './scopes.js'
 
@@ -23,6 +23,8 @@ import { Try } from './scopes.js'
  * @property {(stepTry: Try, earlierTries: number) => Promise<void>} runWork resolves when the try has its outcome
  * @property {(call: Call, read: () => unknown) => void} handOver
  * @property {(error: unknown) => void} stop called if the host has ended the attempt
+ * @property {() => void} checkChildren throws if no more work may begin or be stored
+ * @property {() => Set<string>} takeMarkers returns the retired patches to store before a step's outcome
  */
 
 export class Scheduler {
@@ -31,7 +33,7 @@ export class Scheduler {
   #director
   /** The stored outcomes that haven't been replayed, in order. @type {Set<string> | undefined} */
   #history
-  /** The calls of `patched` that have no answer. @type {Set<Call>} */
+  /** The patches that have no answer. @type {Set<Patch>} */
   #patches = new Set()
   /** The steps that haven't begun in this attempt. @type {Map<string, Step>} */
   #ready = new Map()
@@ -63,7 +65,7 @@ export class Scheduler {
   add(call) {
     if (call instanceof Step) this.#ready.set(call.name, call)
     else if (call instanceof Wait) this.#addWait(call)
-    else this.#patches.add(call)
+    else if (call instanceof Patch) this.#patches.add(call)
     this.#wake()
   }
 
@@ -72,9 +74,9 @@ export class Scheduler {
     return this.#tries.values().find((stepTry) => !stepTry.hasEnded)
   }
 
-  /** Returns a step that the handler has called but that never began, if there is one. */
-  findSkipped() {
-    return this.#ready.values().find((step) => !(step.scope instanceof Try) && !this.#history?.has(step.name))
+  /** The stored names that no step or wait has replayed, including those of patches. */
+  get unreplayed() {
+    return this.#history ?? new Set()
   }
 
   /**
@@ -142,7 +144,7 @@ export class Scheduler {
       // Waits are polled before steps begin, or a long series of steps would keep a wait from winning.
       if (performance.now() >= this.#pollAt) return () => this.#ask(waits, false)
     }
-    if (ready !== undefined) return () => this.#begin(ready)
+    if (ready !== undefined) return () => this.#beginNew(ready)
     if (ended !== undefined) return () => this.#store(ended)
     if (waits.length > 0) return () => this.#pause(this.#pollAt - performance.now())
     if (isWorking) return () => this.#pause(Infinity)
@@ -163,11 +165,17 @@ export class Scheduler {
     return undefined
   }
 
-  /** @param {Call} patch */
+  /** @param {Patch} patch */
   async #answer(patch) {
-    const isPatched = await this.#host.patched(patch.name, patch.scope.name)
+    const isPatched = await this.#host.patched(patch.name, patch.scope.name, patch.isRetired)
     this.#patches.delete(patch)
-    this.#director.handOver(patch, () => isPatched)
+    this.#director.handOver(patch, () => (patch.isRetired ? undefined : isPatched))
+  }
+
+  /** @param {Step} step that has no stored outcome */
+  #beginNew(step) {
+    this.#director.checkChildren()
+    return this.#begin(step)
   }
 
   /** @param {Step} step */
@@ -199,7 +207,9 @@ export class Scheduler {
     const { step } = stepTry
     const outcome = /** @type {NonNullable<Try['outcome']>} */ (stepTry.outcome)
     this.#close(stepTry)
+    for (const marker of this.#director.takeMarkers()) await this.#host.patched(marker, undefined, true)
     if ('json' in outcome) {
+      this.#director.checkChildren()
       await this.#host.finish(step.name, outcome.json)
       this.#handOverValue(step, outcome.json)
       return

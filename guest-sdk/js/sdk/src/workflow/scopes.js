@@ -15,6 +15,8 @@ export class Scope {
   pending = new Set()
   /** Whether the function has returned or thrown. From then on, none of its steps begins, and it gets no outcome. */
   hasEnded = false
+  /** Whether this code's latest outcome may have decided a race against a step, or ended a `Promise.all`. */
+  #mayHaveRaced = false
 
   /** @param {Call} call */
   add(call) {
@@ -42,6 +44,21 @@ export class Scope {
   /** Returns a call whose promise this code has ignored, if there is one. */
   findUnawaited() {
     return this.calls.find((call) => !call.isAwaited)
+  }
+
+  /**
+   * Called when this code gets the outcome of a step or a wait.
+   * @param {boolean} isFailure
+   */
+  noteOutcome(isFailure) {
+    this.#mayHaveRaced = isFailure || this.pending.values().some((call) => call instanceof Step)
+  }
+
+  /** Returns a step that hasn't begun, and can't have lost a race. Only a function that nothing awaits has one. */
+  findAbandoned() {
+    // A limiter may start its next task just as the race ends.
+    if (this.#mayHaveRaced) return undefined
+    return this.pending.values().find((call) => call instanceof Step && !call.currentTry && !call.isInBackoff)
   }
 
   /** Whether one of its steps has begun a try that can end without a backoff. */

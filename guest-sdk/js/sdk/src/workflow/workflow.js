@@ -6,6 +6,7 @@ import { setImmediate } from 'node:timers'
 import { Misuse, throwIfAnswer } from '../handler/answers.js'
 import { encodeReturned } from '../handler/returned.js'
 import { Call, Patch, Step, Wait } from './calls.js'
+import { FailedChildren } from './failed-children.js'
 import * as mistakes from './mistakes.js'
 import { Scheduler } from './scheduler.js'
 import { Scope, Try } from './scopes.js'
@@ -33,6 +34,7 @@ export class Workflow {
   #stopped
   /** A step or wait that was pending when the job was suspended. @type {string | undefined} */
   #suspendedFor
+  failedChildren = new FailedChildren(() => this.#currentScope() instanceof Try)
 
   /**
    * @param {Host} host
@@ -47,6 +49,8 @@ export class Workflow {
       runWork: (stepTry, earlierTries) => this.#runWork(stepTry, earlierTries),
       handOver: (call, read) => this.#handOver(call, read),
       stop: (error) => this.stop(error),
+      checkChildren: () => this.checkChildren(),
+      takeMarkers: () => this.failedChildren.takeMarkers(),
     })
     const pendingName = () => (this.#stopped ? this.#suspendedFor : this.#handler.findPending()?.name)
     this.#turns = new Turns(loop, pendingName, (message) => this.#abortEvenIfSuspended(message))
@@ -80,10 +84,11 @@ export class Workflow {
 
   /**
    * @param {string} id
-   * @returns {Promise<boolean>}
+   * @param {boolean} isRetired
    */
-  patched(id) {
+  patch(id, isRetired) {
     const patch = new Patch(id, this.#currentScope())
+    patch.isRetired = isRetired
     if (patch.scope === this.#handler) this.#newWaits.push(patch)
     return this.#add(patch)
   }
@@ -118,14 +123,18 @@ export class Workflow {
   async end(hasReturned) {
     this.#turns.noticeProgress()
     this.#handler.hasEnded = true
-    const unawaited = hasReturned ? this.#handler.findUnawaited() : undefined
+    const mistake = hasReturned ? findMistake(this.#handler, 'the handler returned') : undefined
     await this.#scheduler.drain()
-    if (unawaited !== undefined) this.abort(mistakes.notAwaited(unawaited.name, 'the handler returned'))
+    if (mistake !== undefined) this.abort(mistake)
     if (this.#stopped) throw this.#stopped.error
+  }
 
-    // The loser of a race looks the same as a step in a function that nothing awaits, so this is only a warning.
-    const skipped = hasReturned ? this.#scheduler.findSkipped() : undefined
-    if (skipped !== undefined) this.#host.log('warn', mistakes.skipped(skipped.name))
+  /** Makes the job dead and throws, if the handler has used the result of a job that has none. */
+  checkChildren() {
+    const job = this.failedChildren.findUnchecked(this.#scheduler.unreplayed)
+    if (job === undefined) return
+    this.abort(mistakes.uncheckedResult(job))
+    throw this.#stopped?.error
   }
 
   /**
@@ -286,8 +295,8 @@ export class Workflow {
    */
   #acceptValue(stepTry, value) {
     const { name } = stepTry.step
-    const unawaited = stepTry.findUnawaited()
-    if (unawaited !== undefined) return this.abort(mistakes.notAwaited(unawaited.name, `step \`${name}\` returned`))
+    const mistake = findMistake(stepTry, `step \`${name}\` returned`)
+    if (mistake !== undefined) return this.abort(mistake)
     try {
       stepTry.outcome ??= { json: encodeReturned(value, 'value') }
     } catch (error) {
@@ -321,6 +330,18 @@ export class Workflow {
       if (stepTry === undefined || stepTry.hasEnded) call.reject(error)
     }
   }
+}
+
+/**
+ * Returns the error for a function that has returned before its steps or waits, if it has.
+ * @param {Scope} scope
+ * @param {string} moment
+ */
+function findMistake(scope, moment) {
+  const unawaited = scope.findUnawaited()
+  if (unawaited !== undefined) return mistakes.notAwaited(unawaited.name, moment)
+  const abandoned = scope.findAbandoned()
+  return abandoned && mistakes.abandoned(abandoned.name, moment)
 }
 
 /** @param {any} options */

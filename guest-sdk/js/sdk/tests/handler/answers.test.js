@@ -79,13 +79,10 @@ test('a payload can be any JSON value', async () => {
   for (const value of [1, null, [], 'text']) assert.deepEqual(await payloadOf(JSON.stringify(value)), value)
 })
 
-test('a result is JSON, and one that cannot be is fatal', async () => {
+test('a result is JSON', async () => {
   const result = (value) => invoke(() => value)
   assert.equal(await result({ at: new Date(0), text: '\ud800' }), '{"at":"1970-01-01T00:00:00.000Z","text":"\\ud800"}')
   assert.equal(await result(undefined), 'null')
-  const circle = {}
-  circle.self = circle
-  assert.equal((await result(circle)).tag, 'fatal')
 })
 
 test('large integers are exact', async () => {

@@ -76,11 +76,21 @@ test('using a step without awaiting it is fatal', async () => {
   }
 })
 
-test('a step in a function that nothing awaits does not run, and the log says so', async () => {
+test('a step in a function that nothing awaits is fatal', async () => {
+  const each = (ctx) => ['a'].forEach(async (name) => await ctx.step(name, () => 1))
+  for (const handle of [each, (ctx) => ctx.step('list', () => 1).then(() => each(ctx)), (ctx) => ctx.step('outer', () => each(ctx))]) {
+    const { tag, val } = await run(handle)
+    assert.equal(tag, 'fatal')
+    assert.match(val, /step `a` hadn't begun/)
+  }
+})
+
+test('a result that cannot be stored is withheld, unless it stands for unfinished work', async () => {
   const ctx = fake()
-  const { tag } = await run(async () => ['a'].forEach(async (name) => await ctx.step(name, () => 1)), ctx)
-  assert.deepEqual([tag, ctx.steps], ['completed', {}])
-  assert.match(ctx.lines.join(), /^warn: step `a` didn't run/)
+  assert.deepEqual(await run((ctx) => [ctx.enqueue('child'), new Map()], ctx), { tag: 'completed', val: null })
+  assert.match(ctx.lines.join(), /the result is withheld, because .*result\[1\] has the type Map/)
+  assert.equal(ctx.followUps.length, 1)
+  assert.equal((await run(() => [1].map(async () => {}))).tag, 'fatal')
 })
 
 test('a returned answer counts as thrown, but data of the same shape does not', async () => {

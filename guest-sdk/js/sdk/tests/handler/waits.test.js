@@ -100,7 +100,7 @@ test('a replay must wait for the same thing', async () => {
   const first = fake({ parents: { p: {}, q: {} } })
   await first.waitForJobs('w', ['p'])
   await assert.rejects(async () => fake({ after: first }).waitForJobs('w', ['q']), /for other jobs/)
-  await assert.rejects(async () => fake({ after: first }).waitForSignal('w'), /another kind of step/)
+  await assert.rejects(async () => fake({ after: first }).waitForSignal('w'), /left its history/)
 })
 
 test('using a wait without awaiting it is fatal', async () => {

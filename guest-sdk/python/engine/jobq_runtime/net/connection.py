@@ -43,6 +43,10 @@ class Connection:
         """Whether closing now would lose data that the application considers sent."""
         return False
 
+    def awaits_reply(self) -> bool:
+        """Whether the peer has sent nothing since the last write."""
+        return False
+
     def pollables(self) -> list[poll.Pollable]:
         """What `transfer` is waiting for."""
         return []

@@ -81,6 +81,7 @@ class TcpConnection(Connection):
         self._shutting_down = False
         # Whether the host may still hold written bytes in a buffer.
         self._flushing = False
+        self._is_answered = True
         active[self] = None
 
     def start_tls(self, settings: TlsSettings) -> None:
@@ -118,6 +119,9 @@ class TcpConnection(Connection):
     def is_delivering(self) -> bool:
         return not self.is_flushed()
 
+    def awaits_reply(self) -> bool:
+        return not self.ended and (bool(self.outbound) or not self._is_answered)
+
     def pollables(self) -> list[poll.Pollable]:
         return [self._readable] * self._has_room() + [self._writable] * (not self.is_flushed())
 
@@ -137,8 +141,9 @@ class TcpConnection(Connection):
 
     def _receive(self) -> None:
         try:
-            if self._has_room():
-                self.inbound += self._input.read(BUFFER_SIZE)
+            if self._has_room() and (received := self._input.read(BUFFER_SIZE)):
+                self.inbound += received
+                self._is_answered = True
         except Err as error:
             if not isinstance(error.value, streams.StreamError_Closed):
                 raise
@@ -151,6 +156,7 @@ class TcpConnection(Connection):
                 self._output.write(bytes(self.outbound[:capacity]))
                 self._output.flush()
                 del self.outbound[:capacity]
+                self._is_answered = False
         if self._shutting_down and self.is_flushed():
             self._shutting_down = False
             with os_errors(self._peer):

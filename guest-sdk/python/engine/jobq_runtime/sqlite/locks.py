@@ -2,7 +2,7 @@
 
 WASI has no file locks. SQLite makes up for that with a directory named `DATABASE.lock`, which other programs ignore and
 which an interrupted attempt leaves behind. That is safe only in /tmp. Elsewhere, the handler has to turn locking off,
-with SQLite's own URI parameter, and thereby declares that nothing else uses the file.
+with SQLite's own URI parameter, and thereby declares that no other program uses the file. The host makes jobs take turns.
 """
 
 import errno
@@ -15,8 +15,8 @@ import urllib.parse
 from ..files import archive, overlay, permissions
 
 NO_LOCKS = (
-    "{0} can't be locked, because locking is not available in the sandbox, so other programs and other attempts could "
-    'lose their writes. If nothing else uses the file while the job runs, open "file:{0}?nolock=1" with uri=True. '
+    "{0} can't be locked, because locking is not available in the sandbox, so other programs could lose their writes. "
+    'If only jobs use the file, open "file:{0}?nolock=1" with uri=True. '
     "Otherwise, use a database server"
 )
 

@@ -87,6 +87,8 @@ class _Recorder(BaseClient):
         if holder is None:
             self.jobs.append(recorded)
         elif options.get("replace"):
+            if holder.payload != recorded.payload:
+                self.signals[:] = [sent for sent in self.signals if self._id_of(sent.job) != id]
             self.jobs[self.jobs.index(holder)] = recorded
         return Enqueued(id, added=holder is None, replaced=bool(holder and options.get("replace")))
 
@@ -94,10 +96,14 @@ class _Recorder(BaseClient):
         job = signal.target.get("id") or JobKey(**signal.target)
         with self._lock:
             id = self._id_of(job)
-            duplicate = any((self._id_of(sent.job), sent.name) == (id, signal.name) for sent in self.signals)
-            if not duplicate:
-                self.signals.append(RecordedSignal(job, signal.name, json.loads(signal.value)))
-        return SentSignal(id, signal.name, duplicate)
+            value = json.loads(signal.value)
+            earlier = [sent.value for sent in self.signals if (self._id_of(sent.job), sent.name) == (id, signal.name)]
+            if not earlier:
+                self.signals.append(RecordedSignal(job, signal.name, value))
+            elif json.dumps(earlier[0]) != json.dumps(value):
+                detail = f"job {id} already has the signal `{signal.name}`, with another value"
+                raise api_error(409, {"code": "conflicting_signal", "detail": detail})
+        return SentSignal(id, signal.name, duplicate=bool(earlier))
 
     def _id_of(self, job: str | JobKey) -> str:
         """A key that no recorded job holds stands for a job with the id `TYPE:KEY`."""

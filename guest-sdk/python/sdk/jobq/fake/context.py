@@ -92,7 +92,7 @@ class FakeContext(Context):
         result = handler.call(payload, self)
         if is_pending(result):
             result = asyncio.run(self._await_handler(result))
-        text = encode_result(result)
+        text = encode_result(result, self)
         self._fake.check_history(parent=None)
         return json.loads(text)
 

@@ -3,6 +3,8 @@
 import asyncio
 import copy
 import json
+import logging
+import math
 import threading
 from types import FrameType
 from typing import Any
@@ -10,6 +12,7 @@ from typing import Any
 from ..handler.answers import Answer, Fatal, Retry, Snooze, answer_to
 from ..handler.host import Details
 from ..http import Request, Response
+from ..values.encoding import to_json
 from ..values.new_job import NewJob
 from ..workflow.failure import Failure, failure_of
 from ..workflow.step import Outcome, Step, Try, name_of
@@ -21,6 +24,7 @@ from .steps import FakeSteps, Record
 # The limits of the host.
 MAX_NAME = 128
 MAX_VALUE = 512 * 1024
+MAX_TOTAL = 16 * 1024 * 1024
 MAX_STEPS = 1000
 
 # The snooze of a wait that has no deadline, in seconds.
@@ -87,6 +91,9 @@ class FakeHost:
         self.raise_if_ended()
         self.shown.append((percent, message))
 
+    def withhold_result(self, reason: str) -> None:
+        logging.getLogger("jobq").warning("the result is withheld, because %s", reason)
+
     def enqueue(self, step: str | None, job: NewJob) -> str:
         self.raise_if_ended()
         id = self._store._new_job_id()
@@ -108,26 +115,29 @@ class FakeHost:
     def check_history(self, parent: str | None) -> None:
         """Fails the attempt unless it has reached everything that is recorded directly inside `parent`."""
         if name := self._unreached(parent):
-            raise self._end(Retry(f"the replay has left its history: it didn't reach `{name}`"))
+            is_patch = self._store._records[name].kind == "patch"
+            remedy = "; restore the call of `patched`, or call `retire_patch` in its place" if is_patch else ""
+            raise self._diverge(f"it didn't reach `{name}`{remedy}")
 
     async def history(self) -> list[str]:
         return list(self._store._history)
 
     async def begin(self, step: Step) -> Try | Outcome | None:
         self._check_name(step.name)
+        record = self._store._records.get(step.name) or Record(name_of(step.parent))
+        if record.kind == "wait":
+            raise self._diverge(f"`{step.name}` is a step, but was a wait")
         if step.name in self._store.values:
             return Outcome(json.dumps(self._store.values[step.name]))
-        record = self._store._records.get(step.name) or Record(name_of(step.parent))
         if record.failure is not None:
             return Outcome(record.failure)
         self.check_history(name_of(step.parent))
         if record.deadline > self._now:
             return None
-        if step.once and record.is_open:
+        if step.once and record.tries > record.failed_tries:
             raise self.abort(f"step `{step.name}` was interrupted in an earlier attempt, and must not be repeated")
-        self._store._records[step.name] = record
+        self._record(step.name, record)
         self.uncommitted[step.name] = []
-        record.is_open = True
         record.tries += 1
         return Try(step, earlier=record.tries - 1)
 
@@ -136,6 +146,7 @@ class FakeHost:
         self.check_history(parent=name)
         if len(value.encode()) > MAX_VALUE:
             raise self._refuse(name, f"it would store more than {MAX_VALUE} bytes")
+        self._reserve(name, value)
         self._crash_before(name)
         children = self.uncommitted.pop(name)
         self.committed += children
@@ -149,7 +160,6 @@ class FakeHost:
         del self.uncommitted[name]
         answer = answer_to(error)
         record = self._store._records[name]
-        record.is_open = False
         if isinstance(answer, Snooze):
             record.tries -= 1
         else:
@@ -182,13 +192,15 @@ class FakeHost:
         store = self._store
         for wait in waits:
             self._check_name(wait.name)
-            if refusal := store._refusal(wait):
+            if not store._fits(wait):
+                raise self._diverge(f"an earlier attempt used the name `{wait.name}` for other jobs or another step")
+            if wait.name not in store.values and (refusal := store._refusal_of_jobs(wait.ids or [])):
                 raise self._refuse(wait.name, refusal)
         if stored := [wait for wait in waits if wait.name in store.values]:
             return self._reply(waits, min(stored, key=lambda wait: store._history.index(wait.name)))
 
         self.check_history(parent=None)
-        deadlines = {wait.name: store._deadline(wait, self._now) for wait in waits}
+        deadlines = {wait.name: self._deadline(wait) for wait in waits}
         for wait in waits:
             if (value := store._event(wait)) is not None:
                 return self._finish_wait(waits, wait, value)
@@ -201,10 +213,20 @@ class FakeHost:
         value = "timed_out" if earliest.is_for_signal() else round(deadlines[earliest.name] * 1000)
         return self._finish_wait(waits, earliest, value)
 
-    async def patched(self, id: str, parent: Try | None) -> bool:
-        if self._unreached(name_of(parent)) is None:
-            self._store._patches.add(id)
-        return id in self._store._patches
+    async def patched(self, id: str, parent: Try | None, is_retired: bool) -> bool:
+        marker, retired = f"patch:{id}", f"retired:{id}"
+        self._check_name(marker)
+        if parent is not None and parent.step.once:
+            raise self._refuse(marker, "a step that runs only once can't contain steps")
+        self._reached.add(marker)
+        if marker in self._store._records or retired in self._store._records:
+            return True
+        if self._unreached(name_of(parent)):
+            return False
+        name = retired if is_retired else marker
+        self._record(name, Record(name_of(parent), "retired patch" if is_retired else "patch"))
+        self._store._history.append(name)
+        return True
 
     def reach(self, name: str) -> None:
         self._reached.add(name)
@@ -234,9 +256,33 @@ class FakeHost:
     def _refuse(self, name: str, why: str) -> BaseException:
         return self.abort(f"step `{name}` was refused: {why}")
 
+    def _diverge(self, how: str) -> BaseException:
+        return self._end(Retry(f"the replay has left its history: {how}"))
+
     def _unreached(self, parent: str | None) -> str | None:
-        records = self._store._records.items()
-        return next((name for name, record in records if record.parent == parent and name not in self._reached), None)
+        for name, record in self._store._records.items():
+            if record.parent == parent and record.kind != "retired patch" and name not in self._reached:
+                return name
+        return None
+
+    def _record(self, name: str, record: Record) -> None:
+        if name not in self._store._records and len(self._store._records) >= MAX_STEPS:
+            raise self._refuse(name, f"a job has at most {MAX_STEPS} steps")
+        self._store._records[name] = record
+
+    def _reserve(self, name: str, value: str) -> None:
+        """Counts a value towards the limit on all values."""
+        size = len(value.encode())
+        if size + sum(record.size for other, record in self._store._records.items() if other != name) > MAX_TOTAL:
+            raise self._refuse(name, f"the values of the job's steps would have more than {MAX_TOTAL} bytes")
+        self._store._records[name].size = size
+
+    def _deadline(self, wait: Wait) -> float:
+        if wait.name not in self._store._records:
+            duration_ms = wait.timeout_ms if wait.for_ms is None else wait.for_ms
+            deadline = math.inf if duration_ms is None else self._now + duration_ms / 1000
+            self._record(wait.name, Record(None, "wait", deadline=deadline))
+        return self._store._records[wait.name].deadline
 
     def _crash_before(self, name: str) -> None:
         if self._store.crash_in == name:
@@ -250,6 +296,7 @@ class FakeHost:
             raise Crash(f"after step `{name}` was stored")
 
     def _finish_wait(self, waits: list[Wait], wait: Wait, value: Any) -> Over:
+        self._reserve(wait.name, to_json(value, "value"))
         self._crash_before(wait.name)
         self._store.values[wait.name] = copy.deepcopy(value)
         self._settle(wait.name)
@@ -267,5 +314,3 @@ class FakeHost:
     def _check_name(self, name: str) -> None:
         if not 0 < len(name.encode()) <= MAX_NAME:
             raise self._refuse(name, f"a name must be 1 to {MAX_NAME} bytes")
-        if name not in self._store._records and len(self._store._records) >= MAX_STEPS:
-            raise self._refuse(name, f"a job has at most {MAX_STEPS} steps")

@@ -3,7 +3,7 @@
 import json
 import math
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Literal
 
 from ..values.encoding import to_json
 from ..workflow.failure import Failure
@@ -18,10 +18,12 @@ class Record:
     """A step or a wait that an attempt has begun."""
 
     parent: str | None
+    kind: Literal["step", "wait", "patch", "retired patch"] = "step"
     # The tries that have begun and weren't snoozed, and those of them that have failed.
     tries: int = 0
     failed_tries: int = 0
-    is_open: bool = False
+    # The size of its value in bytes.
+    size: int = 0
     failure: Failure | None = None
     # When the wait ends, or the next try is due, in seconds since the Unix epoch.
     deadline: float = -math.inf
@@ -42,7 +44,6 @@ class FakeSteps:
         self._records: dict[str, Record] = {}
         # The names of the outcomes, in order.
         self._history: list[str] = []
-        self._patches: set[str] = set()
         self._signals: dict[str, Any] = {}
         self._timed_out: set[str] = set()
         # The ids of all enqueued jobs, and of those that the job may wait for.
@@ -79,25 +80,20 @@ class FakeSteps:
         self._job_ids.append(f"follow-up {len(self._job_ids) + 1}")
         return self._job_ids[-1]
 
-    def _refusal(self, wait: Wait) -> str | None:
-        """Returns why the host would refuse the wait."""
-        if wait.name not in self.values:
-            return self._refusal_of_jobs(wait.ids or [])
-        match self.values[wait.name]:
-            case int() if wait.for_ms is not None:
-                return None
-            case "timed_out" | {"signal": _} if wait.is_for_signal():
-                return None
-            case {"jobs": list(jobs)} if [job["id"] for job in jobs] == wait.ids:
-                return None
-        return "an earlier attempt used this name for other jobs, or for another kind of step"
-
-    def _deadline(self, wait: Wait, now: float) -> float:
-        if wait.name not in self._records:
-            duration_ms = wait.timeout_ms if wait.for_ms is None else wait.for_ms
-            deadline = math.inf if duration_ms is None else now + duration_ms / 1000
-            self._records[wait.name] = Record(parent=None, deadline=deadline)
-        return self._records[wait.name].deadline
+    def _fits(self, wait: Wait) -> bool:
+        """Whether earlier attempts have used the wait's name for nothing else."""
+        if wait.name in self._records and (self._records[wait.name].kind == "step") != wait.backoff:
+            return False
+        match self.values.get(wait.name):
+            case None:
+                return True
+            case int():
+                return wait.for_ms is not None
+            case "timed_out" | {"signal": _}:
+                return wait.is_for_signal()
+            case {"jobs": list(jobs)}:
+                return [job["id"] for job in jobs] == wait.ids
+        return False
 
     def _event(self, wait: Wait) -> Any:
         """The step value of a wait that the test has ended, or None."""

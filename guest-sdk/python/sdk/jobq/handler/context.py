@@ -158,7 +158,15 @@ class Context:
         That is false if earlier attempts went past this place without the call, and true otherwise. Every call with the
         same `id` in a job has the same answer.
         """
-        return self._workflow.patched(id)
+        return self._workflow.patched(id, is_retired=False)
+
+    def retire_patch(self, id: str) -> None:
+        """Takes the place of `patched` once only the new branch is left. Don't await it.
+
+        Jobs that have taken that branch can't continue without one of the two calls. Remove this call when they have
+        all finished.
+        """
+        self._workflow.patched(id, is_retired=True)
 
     def sleep(self, name: str, time: Duration) -> Any:
         """Waits without occupying a slot: returns if the time has elapsed, and otherwise snoozes until it has.

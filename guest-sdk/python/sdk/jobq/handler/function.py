@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any, TypeGuard
 
 from ..errors import EncodingError
-from ..values.encoding import to_json
+from ..values.encoding import UnfinishedValue, printable, to_json
 from ..values.payload import LENIENT_ANNOTATIONS, payload_type, reader
 from .answers import Fatal
 from .context import Context
@@ -42,12 +42,17 @@ def is_pending(result: object) -> TypeGuard[Awaitable[Any]]:
     return not isinstance(result, dict) and inspect.isawaitable(result)
 
 
-def encode_result(result: object) -> str:
-    """Raises `Fatal` if the result can't be stored, because another attempt would repeat the work for nothing."""
+def encode_result(result: object, ctx: Context) -> str:
+    """Withholds a result that can't be stored. Raises `Fatal` if the result shows that work is missing."""
     try:
-        return to_json(result, "result")
-    except EncodingError as error:
+        text = to_json(result, "result")
+    except UnfinishedValue as error:
         raise Fatal(str(error)) from None
+    except EncodingError as error:
+        ctx._host.withhold_result(printable(f"the {error}"))
+        text = "null"
+    ctx._workflow.check_children()
+    return text
 
 
 def takes_context(handle: Callable[..., Any]) -> bool:

@@ -34,6 +34,8 @@ class Host(WorkflowHost, Protocol):
 
     def progress(self, percent: int, message: str) -> None: ...
 
+    def withhold_result(self, reason: str) -> None: ...
+
     def enqueue(self, step: str | None, job: NewJob) -> str:
         """Returns the id of a job that belongs to `step`, or else to the attempt. May raise `Refused`."""
 

@@ -4,7 +4,7 @@ import dataclasses
 import inspect
 import json
 import math
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from datetime import UTC, date, datetime, time
 from decimal import Decimal
 from enum import Enum
@@ -23,8 +23,16 @@ class Confidential(bytes):
         return f"<{len(self)} confidential bytes>"
 
 
+class UnfinishedValue(EncodingError):
+    """A value can't be encoded, because it stands for work that may not have been done."""
+
+
 class _Unsupported(TypeError):
     path = ""
+
+
+class _Unfinished(_Unsupported):
+    pass
 
 
 def to_json(value: object, name: str) -> str:
@@ -75,8 +83,10 @@ def replacement_of(value: Any) -> Any:
     if dataclasses.is_dataclass(type(value)):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if inspect.isgenerator(value) or inspect.isasyncgen(value):
-        raise _Unsupported("it is a generator, whose code hasn't run; return a list instead of using `yield`")
-    raise _Unsupported(f"its type is {type(value).__qualname__}; convert it to a dict, list, str or number")
+        raise _Unfinished("it is a generator, whose code hasn't run; return a list instead of using `yield`")
+    is_lazy = inspect.isawaitable(value) or inspect.isroutine(value) or isinstance(value, Iterator)
+    kind = _Unfinished if is_lazy else _Unsupported
+    raise kind(f"its type is {type(value).__qualname__}; convert it to a dict, list, str or number")
 
 
 _dumps = json.JSONEncoder(allow_nan=False, default=replacement_of, ensure_ascii=False, separators=(",", ":")).encode
@@ -87,7 +97,8 @@ def _convert_and_dump(value: object, name: str) -> str:
     try:
         return _dumps(_plain(value))
     except _Unsupported as error:
-        raise EncodingError(f"{name}{error.path} can't be encoded as JSON: {error}") from None
+        kind = UnfinishedValue if isinstance(error, _Unfinished) else EncodingError
+        raise kind(f"{name}{error.path} can't be encoded as JSON: {error}") from None
     except RecursionError:
         raise EncodingError(f"{name} can't be encoded as JSON: it contains itself, or is nested too deeply") from None
     except _ERRORS as error:

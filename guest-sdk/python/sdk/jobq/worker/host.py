@@ -1,7 +1,6 @@
 """The `Host` of a handler in a worker, on the daemon's HTTP API."""
 
 import asyncio
-import json
 import logging
 import threading
 import time
@@ -30,21 +29,17 @@ from ..workflow.step import Outcome, Step, Try, name_of
 from ..workflow.wait import FinishedJob, NotOver, Over, Wait
 from . import requests
 from .attempt import Attempt
-from .follow_up import FollowUp, FollowUps
+from .follow_up import FollowUps
+from .history import History, HistoryResponse, parse_results
 from .job_log import add_line
 from .redaction import redact_error
-from .report import Report, completed
+from .report import Report, completed, without_result
 from .reporter import Reporter, is_transient
 from .task_checks import TaskChecks
 
 T = TypeVar("T")
 
 log = logging.getLogger("jobq")
-
-
-@dataclass
-class _History:
-    names: list[str]
 
 
 @dataclass
@@ -74,7 +69,7 @@ class _First:
     poll_in_ms: int | None
 
 
-_parse_history = json_as(_History)
+_parse_history = json_as(HistoryResponse)
 _parse_begun = json_as(_Begun)
 _parse_failed = json_as(_Failed)
 _parse_patched = json_as(_Patched)
@@ -92,7 +87,9 @@ class HttpHost:
         self._reporter = reporter
         self._io = io
         self._started_at = time.time()
-        self._follow_ups = FollowUps()
+        self._follow_ups = FollowUps(attempt.job)
+        self._history: History | None = None
+        self._withheld: str | None = None
         self._reached: list[str] = []
         self._reached_early: set[str] = set()
         """The names that were reached before any job was enqueued outside every step."""
@@ -104,7 +101,11 @@ class HttpHost:
         """Returns the report for a handler that has returned this JSON."""
         self._has_returned = True
         follow_ups = self._follow_ups.take(None)
-        return completed(result, json_array(follow_ups) if follow_ups else None, self._reached)
+        report = completed(result, json_array(follow_ups) if follow_ups else None, self._reached)
+        return report if self._withheld is None else without_result(report, self._withheld)
+
+    def withhold_result(self, reason: str) -> None:
+        self._withheld = reason
 
     def details(self) -> Details:
         job = self._attempt.job
@@ -136,21 +137,18 @@ class HttpHost:
                 f"the type, payload, key or options of the follow-up job contain the secret {secret}, which must not "
                 f"be stored; grant the secret to `{secrets.redact(job.type)}` as well"
             )
-        follow_up = FollowUp(job)
-        self._follow_ups.add(step, follow_up)
-        return follow_up.id
+        return self._follow_ups.add(step, job)
 
     def send(self, request: Request) -> Response:
         return requests.send(request)
 
     async def history(self) -> list[str]:
-        if not self._attempt.job.has_steps:
-            return []
-        history = await self._post("history", "the history", {}, _parse_history)
-        return history.names
+        return (await self._load_history()).names
 
     async def begin(self, step: Step) -> Try | Outcome | None:
         self._refuse_secret(f"step `{step.name}`", "name", step.name)
+        if stored := (await self._load_history()).replay_step(step.name):
+            return stored
         fields = {"name": step.name, "parent": name_of(step.parent), "once": step.once, **self._state()}
         begun = await self._post("begin", f"step `{step.name}`", fields, _parse_begun)
         if begun.state == "open":
@@ -187,6 +185,8 @@ class HttpHost:
         return failed.failure
 
     async def wait_for_first(self, waits: list[Wait]) -> Over:
+        if stored := (await self._load_history()).replay_waits(waits):
+            return stored
         if problem := self.checks.lost_work(None):
             raise self.abort(problem)
         # The daemon accepts no log line once it has suspended the job.
@@ -198,11 +198,11 @@ class HttpHost:
         return first
 
     async def poll_waits(self, waits: list[Wait]) -> Over | NotOver:
-        return await self._first(waits, poll=True)
+        return (await self._load_history()).replay_waits(waits) or await self._first(waits, poll=True)
 
-    async def patched(self, id: str, parent: Try | None) -> bool:
+    async def patched(self, id: str, parent: Try | None, is_retired: bool) -> bool:
         self._refuse_secret(f"the patch `{id}`", "name", id)
-        fields = {"id": id, "parent": name_of(parent), "reached": self._reached}
+        fields = {"id": id, "parent": name_of(parent), "retired": is_retired, "reached": self._reached}
         answer = await self._post("patched", f"the patch `{id}`", fields, _parse_patched)
         return answer.patched
 
@@ -212,7 +212,8 @@ class HttpHost:
             self._reached_early.add(name)
 
     def abort(self, message: str) -> BaseException:
-        self._io.call(self._attempt.abort, printable(message))
+        if not self._has_returned:
+            self._io.call(self._attempt.abort, printable(message))
         return self._unwinding()
 
     def raise_unnoticed(self, run: Try) -> None:
@@ -252,6 +253,14 @@ class HttpHost:
         response = self._io.submit(request)
         return response.result() if is_blocking.get() else await asyncio.wrap_future(response)
 
+    async def _load_history(self) -> History:
+        if self._history is None:
+            response = HistoryResponse([], [])
+            if self._attempt.job.has_steps:
+                response = await self._post("history", "the history", {}, _parse_history)
+            self._history = History(response)
+        return self._history
+
     async def _first(self, waits: list[Wait], poll: bool) -> Over | NotOver:
         for wait in waits:
             self._refuse_secret(f"the wait `{wait.name}`", "name", wait.name)
@@ -266,8 +275,7 @@ class HttpHost:
         if first.index is None:
             return NotOver(first.poll_in_ms or 0)
         self._note_end()
-        jobs = [FinishedJob(job.id, job.status, json.loads(job.result or "null"), job.error) for job in first.jobs]
-        return Over(first.index, first.value, jobs)
+        return Over(first.index, first.value, parse_results(first.jobs))
 
     async def _post(
         self, action: str, subject: str, fields: Mapping[str, object], parse: Callable[[bytes | None], T]

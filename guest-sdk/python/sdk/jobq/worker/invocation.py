@@ -36,14 +36,15 @@ class Invocation:
         try:
             self._enter()
             result = self._handler.call(self.attempt.job.payload, self._ctx)
-            return result if is_pending(result) else self._host.completion(encode_result(result))
+            return result if is_pending(result) else self._host.completion(encode_result(result, self._ctx))
         except BaseException as error:
             return self._failure(error)
 
     async def finish(self, pending: Awaitable[object]) -> Report:
         try:
             self._enter()
-            return self._host.completion(encode_result(await self._await_handler(pending)))
+            result = await self._await_handler(pending)
+            return self._host.completion(encode_result(result, self._ctx))
         except BaseException as error:
             return self._failure(error)
 

@@ -20,6 +20,8 @@ def redact_request(secrets: Secrets, fields: Mapping[str, Any]) -> Mapping[str, 
     redacted = dict(fields)
     if "error" in fields:
         redacted["error"] = redact_error(secrets, fields["error"])
+    if "withheld" in fields:
+        redacted["withheld"] = redact_error(secrets, fields["withheld"])
     if "message" in fields:
         redacted["message"] = secrets.redact(fields["message"])
     if "lines" in fields:
@@ -30,7 +32,7 @@ def redact_request(secrets: Secrets, fields: Mapping[str, Any]) -> Mapping[str, 
         redacted["failure"] = _redact_failure(secrets, fields["failure"])
     if "result" in fields and (name := secrets.whole_in(bytes(fields["result"]).decode())):
         del redacted["result"]
-        redacted["withheld_secret"] = name
+        redacted["withheld"] = f"it contains the secret {name}"
     return redacted
 
 

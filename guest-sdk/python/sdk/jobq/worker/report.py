@@ -12,7 +12,7 @@ from ..values.encoding import printable
 
 @dataclass(frozen=True)
 class Report:
-    action: Literal["complete", "fail", "snooze", "step/abort"]
+    action: Literal["complete", "fail", "requeue", "snooze", "step/abort"]
     fields: dict[str, object]
 
 
@@ -24,6 +24,16 @@ def completed(result: str, follow_ups: bytes | None, reached: list[str]) -> Repo
     if reached:
         fields["reached"] = reached
     return Report("complete", fields)
+
+
+def without_result(completion: Report, reason: str) -> Report:
+    fields = {name: value for name, value in completion.fields.items() if name != "result"}
+    return Report("complete", {**fields, "withheld": reason[:MAX_TEXT]})
+
+
+def interrupted() -> Report:
+    """Hands back a job whose handler hasn't ended. The daemon decides whether it may run again."""
+    return Report("requeue", {})
 
 
 def aborted(error: str) -> Report:

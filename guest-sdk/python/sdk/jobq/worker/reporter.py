@@ -15,7 +15,7 @@ from ..errors import ApiError, ConnectionFailed, DatabaseLocked, JobqError, Leas
 from ..handler.answers import Fatal
 from .attempt import MAX_LOG_CHARS, Attempt, CancelReason
 from .redaction import redact_request
-from .report import Report, answered
+from .report import Report, answered, without_result
 from .secrets import Secrets
 
 T = TypeVar("T")
@@ -33,7 +33,7 @@ MAX_BROKEN_UPLOADS = 5
 LOCK_TIMEOUT = 5
 
 # The requests that end an attempt. They wait for the lock without a limit, because the handler has already ended.
-_OUTCOMES = ("complete", "fail", "snooze", "step/abort")
+_OUTCOMES = ("complete", "fail", "requeue", "snooze", "step/abort")
 
 
 @dataclass
@@ -130,6 +130,8 @@ class Reporter:
         try:
             await self.post(attempt, report.action, body, no_content)
         except JobqError as error:
+            if isinstance(error, TooLarge) and "result" in report.fields:
+                return await self.report(attempt, without_result(report, "it is too large to send"))
             log.warning("the outcome of %s wasn't recorded: %s", attempt, error)
             if report.action == "complete" and not isinstance(error, LeaseLost) and not is_transient(error):
                 # Another attempt would repeat the work, and be refused in the same way.

@@ -19,7 +19,7 @@ from ..handler.function import Handler
 from . import watchdog
 from .attempt import Attempt, Claimed
 from .claimer import Claimer
-from .report import Report, aborted, snoozed
+from .report import Report, aborted, interrupted
 from .reporter import Reporter
 from .runner import Runner
 from .secrets import Secrets
@@ -28,9 +28,6 @@ log = logging.getLogger("jobq")
 
 # Seconds between rounds of housekeeping.
 TICK = 0.5
-
-# Seconds until a job that was handed back runs again.
-REQUEUE_DELAY = 0.1
 
 # Seconds that a stopping worker waits for an interrupted claim to return.
 CLAIM_DRAIN_TIMEOUT = 2.0
@@ -219,9 +216,9 @@ class Supervisor:
 
         await self._until(lambda: is_forced() or not (unfinished() or self._reporting), self._settings.grace)
         for attempt in unfinished():
-            log.warning("%s hasn't finished, and will run again later", attempt)
+            log.warning("%s hasn't finished, and is handed back", attempt)
             attempt.cancel("stopping")
-            self._report(attempt, snoozed(REQUEUE_DELAY))
+            self._report(attempt, interrupted())
         await self._until(lambda: not self._reporting, max(1.0, self._settings.endpoint.timeout))
         # Async handlers were cancelled, and may be cleaning up.
         await self._until(

@@ -34,7 +34,8 @@ class WorkflowHost(Protocol):
 
     async def poll_waits(self, waits: list[Wait]) -> Over | NotOver: ...
 
-    async def patched(self, id: str, parent: Try | None) -> bool: ...
+    async def patched(self, id: str, parent: Try | None, is_retired: bool) -> bool:
+        """Also stands for `retire-patch`."""
 
     def reach(self, name: str) -> None: ...
 

@@ -10,6 +10,7 @@ from typing import TypeVar
 
 from ..errors import EncodingError
 from ..values.encoding import to_json
+from .failed_children import FailedChildren
 from .host import WorkflowHost
 from .step import Outcome, Step, Try, current_try
 from .wait import NotOver, Over, Wait
@@ -23,6 +24,7 @@ class Journal:
         self.error: BaseException | None = None
         """The error that ended the attempt before the handler finished, if any."""
         self.running: list[Try] = []
+        self.failed_children = FailedChildren()
         self._on_stop = on_stop
         self._names: set[str] = set()
         self._open_waits: set[str] = set()
@@ -76,7 +78,17 @@ class Journal:
     async def history(self) -> list[str]:
         return await self._call(self.host.history)
 
+    async def check_children(self, step: str | None = None) -> None:
+        """Makes the job dead if the handler has used the result of a job that has none, unless `step` is replayed."""
+        if not (unchecked := self.failed_children.unchecked()):
+            return
+        history = await self.history()
+        for child in unchecked:
+            if step not in history and f"retired:{child.marker}" not in history:
+                raise self.abort(child.problem)
+
     async def begin(self, step: Step) -> Try | Outcome | None:
+        await self.check_children(step.name)
         return await self._call(lambda: self.host.begin(step))
 
     @contextmanager
@@ -113,11 +125,14 @@ class Journal:
 
     async def store(self, run: Try) -> Outcome | None:
         """Stores how a try has ended. Returns `None` if the step has no outcome yet."""
+        for marker in self.failed_children.take_markers():
+            await self.patched(marker, None, is_retired=True)
         value = run.value
         if run.error is not None:
             return await self._store_failure(run, run.error)
         if value is None:
             return None
+        await self.check_children()
         await self._call(lambda: self.host.finish(run, value))
         run.is_stored = True
         return Outcome(value)
@@ -128,9 +143,9 @@ class Journal:
     async def poll_waits(self, waits: list[Wait]) -> Over | NotOver:
         return await self._call(lambda: self.host.poll_waits(waits))
 
-    async def patched(self, id: str, parent: Try | None) -> bool:
+    async def patched(self, id: str, parent: Try | None, is_retired: bool) -> bool:
         if id not in self._patches:
-            self._patches[id] = await self._call(lambda: self.host.patched(id, parent))
+            self._patches[id] = await self._call(lambda: self.host.patched(id, parent, is_retired))
         return self._patches[id]
 
     async def _store_failure(self, run: Try, error: BaseException) -> Outcome | None:

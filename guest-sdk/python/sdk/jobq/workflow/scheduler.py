@@ -14,7 +14,7 @@ from . import mixing
 from .activity import Activity
 from .journal import Journal
 from .requests import Request, S
-from .step import Step, Try, enclosing
+from .step import Outcome, Step, Try, enclosing
 from .tries import Tries
 from .wait import NotOver, Wait
 
@@ -37,6 +37,9 @@ class Scheduler:
         # When to ask the host about the waits again, from `time.monotonic`.
         self._poll_at = 0.0
         self._has_handler_ended = False
+        self._has_handler_returned = False
+        # Whether the handler's latest outcome may have decided a race against a step, or ended a `gather`.
+        self._may_have_raced = False
         self._task: asyncio.Task[None] | None = None
         self._pause: asyncio.Future[None] | None = None
 
@@ -56,8 +59,19 @@ class Scheduler:
         self._poll_at = 0
         return await self._await_answer(Request(wait, parent), self._waits)
 
-    def accepts_requests(self, parent: Try | None) -> bool:
-        return not self._has_handler_ended if parent is None else parent.accepts_steps()
+    def check_accepted(self, subject: Step | Wait | None, parent: Try | None) -> None:
+        """Cancels the calling task if the handler or the step that it belongs to has ended."""
+        if isinstance(subject, Step):
+            self._refuse_abandoned(subject)
+        if not self._accepts_requests(parent):
+            raise asyncio.CancelledError
+
+    def note_return(self) -> None:
+        """Raises if the handler has returned before a step of a task that nothing awaits."""
+        self._has_handler_returned = True
+        for request in self._unbegun:
+            if not request.answer.done():
+                self._refuse_abandoned(request.subject)
 
     def pending_name(self) -> str | None:
         """Returns the name of a step or wait that the handler awaits outside steps."""
@@ -98,8 +112,7 @@ class Scheduler:
 
     async def _await_answer(self, request: Request[S], requests: dict[Request[S], None]) -> Any:
         self._journal.raise_if_stopped()
-        if not self.accepts_requests(request.parent):
-            raise asyncio.CancelledError
+        self.check_accepted(request.subject, request.parent)
         requests[request] = None
         self._start()
         try:
@@ -107,6 +120,22 @@ class Scheduler:
         finally:
             del requests[request]
             self._wake()
+
+    def _accepts_requests(self, parent: Try | None) -> bool:
+        return not self._has_handler_ended if parent is None else parent.accepts_steps()
+
+    def _refuse_abandoned(self, step: Step) -> None:
+        # A semaphore may start its next task just as the race ends.
+        if step.parent is None and self._has_handler_returned and not self._may_have_raced:
+            problem = f"step `{step.name}` hadn't begun when the handler returned"
+            raise self._journal.abort(f"{problem}; await the task that calls it, or cancel that task")
+
+    def _note_answer(self, request: Request[Any], answer: object) -> None:
+        if request.parent is None:
+            backoffs = [other for other in self._waits if other.subject.backoff]
+            has_rival = any(other is not request for other in (*self._steps, *backoffs))
+            is_failure = isinstance(answer, Outcome) and not isinstance(answer.stored, str)
+            self._may_have_raced = has_rival or is_failure
 
     def _requests(self) -> list[Request[Any]]:
         return [*self._steps, *self._waits]
@@ -235,9 +264,10 @@ class Scheduler:
     async def _hand_over(self, request: Request[Any], answer: object) -> None:
         # I/O that has resumed the handler during the host's call must be noticed while the request is still pending.
         await self._activity.settle()
-        if not self.accepts_requests(request.parent):
+        if not self._accepts_requests(request.parent):
             request.answer.cancel()
         if not request.answer.done():
+            self._note_answer(request, answer)
             with self._activity.reacting():
                 request.answer.set_result(answer)
 

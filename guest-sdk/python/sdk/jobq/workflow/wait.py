@@ -1,8 +1,9 @@
 """Waits and their outcomes."""
 
 import json
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from ..handler.answers import Fatal
 
@@ -32,6 +33,10 @@ class SignalTimeout(Fatal):
         """The name of the signal."""
 
 
+# For the `id()` of a job that didn't complete, the function that learns which of its attributes are read.
+observers: dict[int, Callable[[str], None]] = {}
+
+
 @dataclass(frozen=True)
 class FinishedJob:
     """How an awaited job has ended."""
@@ -39,9 +44,20 @@ class FinishedJob:
     id: str
     status: FinalStatus
     result: Any
-    """Parsed from JSON. It is `None` if the job didn't complete or returned nothing."""
+    """Parsed from JSON. It is `None` if the job didn't complete or returned nothing.
+
+    If you use the result of a job that didn't complete without reading its `status` or `error`, your job is dead.
+    """
     error: str | None
     """Why the job is dead or cancelled, if that is known."""
+
+    # A type checker would take this for a promise that every attribute exists.
+    if not TYPE_CHECKING:
+
+        def __getattribute__(self, name):
+            if observer := observers.get(id(self)):
+                observer(name)
+            return object.__getattribute__(self, name)
 
 
 @dataclass(frozen=True)

@@ -14,7 +14,7 @@ from .loop_watch import watch_loop
 from .scheduler import Scheduler
 from .step import Outcome, Step, Try, current_try
 from .unawaited import Unawaited
-from .wait import FirstWait, Wait
+from .wait import FirstWait, Over, Wait
 
 T = TypeVar("T")
 
@@ -95,11 +95,17 @@ class Workflow:
         self._refuse_unawaited_wait(is_final=True)
         if name := self._unawaited_steps.first(is_final=True):
             raise self._journal.abort(f"step `{name}` didn't run, because it is async and wasn't awaited")
+        self._scheduler.note_return()
+
+    def check_children(self) -> None:
+        """Raises if the handler has used the result of a job that has none. Call it once the result is encoded."""
+        if self._journal.failed_children.unchecked():
+            _block(self._journal.check_children())
 
     def step(self, name: str, work: Callable[[], Any], once: bool, tries: int | None) -> Any:
         """Runs a step without yielding to an event loop."""
         step = self._new_step(name, work, once, tries)
-        self._check_blocking(name, step.parent)
+        self._check_blocking(step, step.parent)
         self._refuse_unawaited_wait()
         while (outcome := self._next_try(step)) is None:
             _block(self._journal.wait_for_first([Wait(name, backoff=True)]))
@@ -111,20 +117,20 @@ class Workflow:
             raise self._journal.abort("`wait_for_first` needs at least one wait")
         for wait in waits:
             self._reach_wait(wait)
-        self._check_blocking(waits[0].name, None)
+        self._check_blocking(waits[0], None)
         over = _block(self._journal.wait_for_first(waits))
         first = waits[over.index]
         self._journal.close_wait(first.name)
         for wait in waits:
             if wait is not first:
                 self._journal.release(wait.name)
-        return FirstWait(first.name, over.value_for(first))
+        return FirstWait(first.name, self._value_of(over, first))
 
-    def patched(self, id: str) -> bool:
+    def patched(self, id: str, is_retired: bool) -> bool:
         """Asks the host without yielding to an event loop."""
         parent = self._enter(id)
-        self._check_not_ended(parent)
-        return _block(self._journal.patched(id, parent))
+        self._scheduler.check_accepted(None, parent)
+        return _block(self._journal.patched(id, parent, is_retired))
 
     def async_step(self, name: str, work: Callable[[], Any], once: bool, tries: int | None) -> Coroutine[Any, Any, Any]:
         step = self._new_step(name, work, once, tries)
@@ -162,6 +168,11 @@ class Workflow:
             self._journal.release(wait.name)
             raise
         self._journal.close_wait(wait.name)
+        return self._value_of(over, wait)
+
+    def _value_of(self, over: Over, wait: Wait) -> Any:
+        if wait.ids is not None:
+            self._journal.failed_children.watch(over.jobs or [])
         return over.value_for(wait)
 
     def _next_try(self, step: Step) -> Outcome | None:
@@ -203,9 +214,10 @@ class Workflow:
         self._journal.raise_if_stopped()
         return parent
 
-    def _check_blocking(self, name: str, parent: Try | None) -> None:
+    def _check_blocking(self, subject: Step | Wait, parent: Try | None) -> None:
         """Checks that a blocking call is allowed. Such a call lets nothing else run before it suspends the job."""
-        self._check_not_ended(parent)
+        name = subject.name
+        self._scheduler.check_accepted(subject, parent)
         if rival := self._scheduler.rival_of(parent):
             raise self._journal.abort(
                 f"`{name}` is synchronous, so it can't run while the async step `{rival}` is pending; "
@@ -213,10 +225,6 @@ class Workflow:
             )
         if parent is None and (place := self._activity.pending_timer()):
             raise self._journal.abort(mixing.timer_is_pending(place, name))
-
-    def _check_not_ended(self, parent: Try | None) -> None:
-        if not self._scheduler.accepts_requests(parent):
-            raise asyncio.CancelledError
 
     def _refuse_wait_in_step(self, wait: Wait) -> None:
         if run := current_try.get():

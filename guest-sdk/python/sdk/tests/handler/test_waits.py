@@ -4,7 +4,7 @@ import unittest
 
 from jobq import FinishedJob, SignalTimeout, waits
 from jobq.fake.context import NOON
-from jobq.handler.answers import Fatal, Snooze, answer_to
+from jobq.handler.answers import Fatal, Retry, Snooze, answer_to
 from jobq.testing import FakeContext, FakeSteps
 
 DAY = datetime.timedelta(days=1)
@@ -112,5 +112,5 @@ class WaitTest(unittest.TestCase):
     def test_a_replay_must_wait_for_the_same_thing(self):
         self.store.add_parent("p")
         self.attempt(lambda _, ctx: ctx.wait_for_jobs("w", ["p"]))
-        self.assertRaisesRegex(Fatal, "for other jobs", self.attempt, lambda _, ctx: ctx.wait_for_jobs("w", []))
-        self.assertRaisesRegex(Fatal, "another kind of step", self.attempt, lambda _, ctx: ctx.wait_for_signal("w"))
+        self.assertRaisesRegex(Retry, "left its history", self.attempt, lambda _, ctx: ctx.wait_for_jobs("w", []))
+        self.assertRaisesRegex(Retry, "left its history", self.attempt, lambda _, ctx: ctx.wait_for_signal("w"))

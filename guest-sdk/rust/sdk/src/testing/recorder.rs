@@ -118,7 +118,17 @@ impl Recorder {
     }
 
     pub(crate) fn patched(&self, id: &str, parent: Option<&str>) -> bool {
-        self.state.borrow_mut().steps.patched(id, parent)
+        let answer = self.state.borrow_mut().steps.patched(id, parent, false);
+        self.or_end_attempt(answer)
+    }
+
+    pub(crate) fn retire_patch(&self, id: &str, parent: Option<&str>) {
+        let answer = self.state.borrow_mut().steps.patched(id, parent, true);
+        self.or_end_attempt(answer);
+    }
+
+    pub(crate) fn withhold_result(&self, reason: &str) {
+        self.warn(&format!("the result is withheld, because {reason}"));
     }
 
     pub(crate) fn abort(&self, message: &str) -> ! {

@@ -15,6 +15,7 @@ use crate::wait::{Condition, Wait};
 // The real host has the same limits, in bytes, and on the number of steps in a job.
 const MAX_NAME: usize = 128;
 const MAX_VALUE: usize = 512 << 10;
+const MAX_TOTAL: usize = 16 << 20;
 const MAX_MESSAGE: usize = 1 << 10;
 const MAX_STEPS: usize = 1_000;
 
@@ -36,10 +37,8 @@ pub(super) struct FakeSteps {
     pub(super) reached_before_follow_ups: HashSet<String>,
     /// The names that this attempt can't use again: its running steps, and the steps and waits that it has seen end.
     used: HashSet<String>,
-    /// The ids for which `patched` has answered `true`.
-    taken_patches: HashSet<String>,
-    /// The ids for which `patched` has answered `false`.
-    skipped_patches: HashSet<String>,
+    /// This attempt's answers to `patched`, by id.
+    patches: HashMap<String, bool>,
     /// The number of steps and waits that have ended.
     turns: u32,
     pub(super) crash: Option<Crash>,
@@ -53,13 +52,28 @@ struct Step {
     parent: Option<String>,
     value: Option<String>,
     failure: Option<FinalFailure>,
-    /// Whether a try that must not be repeated has begun and not ended.
-    is_open_once: bool,
+    kind: Kind,
+    /// Whether the latest try must not be repeated.
+    is_once: bool,
+    /// How many tries have begun and not ended.
+    open_tries: u32,
     failed_tries: u32,
     /// When a wait expires or the next try is due, in milliseconds since the Unix epoch.
     deadline_ms: Option<u64>,
     /// The place in the order in which steps and waits ended.
     turn: u32,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Kind {
+    /// A value that the test has supplied, which fits a step or a wait.
+    #[default]
+    Preset,
+    Step,
+    Wait,
+    /// The marker of a patch, which a replay must reach.
+    Patch,
+    RetiredPatch,
 }
 
 #[derive(Clone, Debug)]
@@ -82,6 +96,7 @@ impl FakeSteps {
     pub(super) fn start_attempt(&mut self) {
         self.reached.clear();
         self.used.clear();
+        self.patches.clear();
     }
 
     pub(super) fn note_first_follow_up(&mut self) {
@@ -94,8 +109,9 @@ impl FakeSteps {
 
     pub(super) fn begin(&mut self, name: &str, parent: Option<&str>, is_once: bool, now_ms: u64) -> Result<StepState> {
         self.reach(name)?;
-        if parent.is_some_and(|parent| self.begun(parent).is_open_once) {
-            return Err(fatal(format!("step `{name}` was refused: a step that runs only once can't contain steps")));
+        self.check_parent(name, parent)?;
+        if self.find(name).is_some_and(|step| step.kind == Kind::Wait) {
+            return Err(other_kind(name));
         }
         if let Some(outcome) = self.find(name).and_then(Step::outcome) {
             self.used.insert(name.into());
@@ -103,21 +119,22 @@ impl FakeSteps {
         }
         self.check_history(parent)?;
         if let Some(value) = self.stubs.get(name).cloned() {
-            self.find_or_add(name, parent)?.value = Some(value.clone());
+            self.find_or_add(name, parent, Kind::Step)?.value = Some(value.clone());
             self.used.insert(name.into());
             return Ok(StepState::Finished(value.into_bytes()));
         }
-        let step = self.find_or_add(name, parent)?;
+        let step = self.find_or_add(name, parent, Kind::Step)?;
         if step.deadline_ms.is_some_and(|due_ms| due_ms > now_ms) {
             return Ok(StepState::Backoff);
         }
-        if step.is_open_once && is_once {
+        if is_once && step.open_tries > 0 {
             return Err(fatal(format!(
                 "step `{name}` was interrupted in an earlier attempt, may have had its effects, and must not be repeated; \
                  if it had none, `jobq retry ID --from {name}` runs it again"
             )));
         }
-        step.is_open_once = is_once;
+        step.is_once = is_once;
+        step.open_tries += 1;
         self.used.insert(name.into());
         Ok(StepState::Open)
     }
@@ -127,6 +144,10 @@ impl FakeSteps {
         self.check_history(Some(name))?;
         if value.len() > MAX_VALUE {
             return Err(fatal(format!("step `{name}` would store more than {MAX_VALUE} bytes")));
+        }
+        let total: usize = self.steps.iter().filter_map(|step| step.value.as_ref()).map(String::len).sum();
+        if total + value.len() > MAX_TOTAL {
+            return Err(fatal(format!("with step `{name}`, the job's values would have more than {MAX_TOTAL} bytes")));
         }
         if let Some(crash) = self.crash.take_if(|crash| matches!(crash, Crash::In(step) if step == name)) {
             return Ok(Some(crash));
@@ -152,7 +173,7 @@ impl FakeSteps {
         let parent = self.begun(name).parent.clone();
         let siblings = self.count_inside(parent.as_deref());
         let step = self.begun(name);
-        step.is_open_once = false;
+        step.open_tries -= 1;
         if !matches!(retry, Retry::Snooze(_)) {
             step.failed_tries += 1;
         }
@@ -181,16 +202,23 @@ impl FakeSteps {
         if self.count_inside(Some(name)) > 0 { Some(MIN_SNOOZE) } else { None }
     }
 
-    pub(super) fn patched(&mut self, id: &str, parent: Option<&str>) -> bool {
-        if self.taken_patches.contains(id) {
-            return true;
+    pub(super) fn patched(&mut self, id: &str, parent: Option<&str>, is_retired: bool) -> Result<bool> {
+        if let Some(&answer) = self.patches.get(id) {
+            return Ok(answer);
         }
-        if self.skipped_patches.contains(id) || self.first_unreached(parent).is_some() {
-            self.skipped_patches.insert(id.into());
-            return false;
+        let marker = format!("patch:{id}");
+        let retired = format!("retired:{id}");
+        self.reach(&marker)?;
+        self.check_parent(&marker, parent)?;
+        let is_recorded = self.find(&marker).is_some() || self.find(&retired).is_some();
+        let is_new = !is_recorded && self.first_unreached(parent).is_none();
+        if is_new && is_retired {
+            self.find_or_add(&retired, parent, Kind::RetiredPatch)?;
+        } else if is_new {
+            self.find_or_add(&marker, parent, Kind::Patch)?;
         }
-        self.taken_patches.insert(id.into());
-        true
+        self.patches.insert(id.into(), is_recorded || is_new);
+        Ok(is_recorded || is_new)
     }
 
     /// Gives new tries to the failed steps after which no step or wait has begun.
@@ -213,8 +241,10 @@ impl FakeSteps {
             if !names.insert(name) {
                 return Err(duplicate(name));
             }
-            if let Some(Step { value: Some(value), turn, .. }) = self.find(name) {
-                ended.push((*turn, index, value.clone()));
+            match self.find(name) {
+                Some(Step { kind: Kind::Step, .. }) => return Err(other_kind(name)),
+                Some(Step { value: Some(value), turn, .. }) => ended.push((*turn, index, value.clone())),
+                _ => {}
             }
         }
         let Some((_, index, value)) = ended.into_iter().min() else { return Ok(None) };
@@ -229,18 +259,20 @@ impl FakeSteps {
             Condition::Signal { timeout } => timeout,
             Condition::Jobs(_) | Condition::Backoff => None,
         };
-        let step = self.find_or_add(&wait.name, None)?;
+        let step = self.find_or_add(&wait.name, None, Kind::Wait)?;
         step.deadline_ms = step.deadline_ms.or(limit.map(|limit| now_ms.saturating_add(milliseconds(limit))));
         Ok(step.deadline_ms)
     }
 
     /// Fails unless this attempt has reached everything that is recorded directly inside `parent`.
     pub(super) fn check_history(&self, parent: Option<&str>) -> Result<()> {
-        let Some(Step { name, .. }) = self.first_unreached(parent) else { return Ok(()) };
-        Err(retry(format!(
-            "the replay has left its history: it didn't reach `{name}`, which an earlier attempt recorded; \
-             restore the old code, or guard the change with `patched`"
-        )))
+        let Some(Step { name, kind, .. }) = self.first_unreached(parent) else { return Ok(()) };
+        let remedy = if *kind == Kind::Patch {
+            "restore the call of `patched`, or call `retire_patch` in its place"
+        } else {
+            "restore the old code, or guard the change with `patched`"
+        };
+        Err(left_history(&format!("it didn't reach `{name}`, which an earlier attempt recorded; {remedy}")))
     }
 
     pub(super) fn finished(&self) -> Vec<(String, String)> {
@@ -248,7 +280,15 @@ impl FakeSteps {
     }
 
     fn first_unreached(&self, parent: Option<&str>) -> Option<&Step> {
-        self.steps.iter().find(|step| step.parent.as_deref() == parent && !self.reached.contains(&step.name))
+        let is_missed = |step: &&Step| step.kind != Kind::RetiredPatch && !self.reached.contains(&step.name);
+        self.steps.iter().filter(|step| step.parent.as_deref() == parent).find(is_missed)
+    }
+
+    fn check_parent(&mut self, name: &str, parent: Option<&str>) -> Result<()> {
+        if parent.is_some_and(|parent| self.begun(parent).is_once) {
+            return Err(fatal(format!("step `{name}` was refused: a step that runs only once can't contain steps")));
+        }
+        Ok(())
     }
 
     fn reach(&mut self, name: &str) -> Result<()> {
@@ -275,12 +315,12 @@ impl FakeSteps {
         self.steps.iter_mut().find(|step| step.name == name).expect("the SDK begins a step before it ends it")
     }
 
-    fn find_or_add(&mut self, name: &str, parent: Option<&str>) -> Result<&mut Step> {
+    fn find_or_add(&mut self, name: &str, parent: Option<&str>, kind: Kind) -> Result<&mut Step> {
         if self.find(name).is_none() {
             if self.steps.len() >= MAX_STEPS {
                 return Err(fatal(format!("step `{name}` exceeds the limit: a job has at most {MAX_STEPS} steps")));
             }
-            self.steps.push(Step { name: name.into(), parent: parent.map(str::to_owned), ..Step::default() });
+            self.steps.push(Step { name: name.into(), parent: parent.map(str::to_owned), kind, ..Step::default() });
         }
         Ok(self.begun(name))
     }
@@ -293,6 +333,14 @@ impl Step {
         }
         self.failure.as_ref().map(|failure| StepState::Failed(failure.reason.clone()))
     }
+}
+
+pub(super) fn other_kind(name: &str) -> Error {
+    left_history(&format!("an earlier attempt used the name `{name}` for another kind of step, or for other jobs"))
+}
+
+fn left_history(how: &str) -> Error {
+    retry(format!("the replay has left its history: {how}"))
 }
 
 fn duplicate(name: &str) -> Error {

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::Fake;
 use super::follow_ups::FakeFollowUps;
+use super::steps::other_kind;
 use crate::error::{Result, fatal};
 use crate::json::ToJson;
 use crate::wait::{Condition, FinalStatus, FinishedJob, Outcome, Wait};
@@ -75,15 +76,12 @@ impl FakeWaits {
 
     /// Returns the outcome of a wait for which an earlier attempt stored `value`.
     pub(super) fn replay(&self, wait: &Wait, value: &str) -> Result<Outcome> {
-        let expected = match (&wait.condition, self.event(wait)) {
-            (_, Some((outcome, stored))) if stored == value => return Ok(outcome),
-            (Condition::Sleep(_), _) if value.parse::<u64>().is_ok() => return Ok(Outcome::Elapsed),
-            (Condition::Signal { .. }, _) if value == TIMED_OUT => return Ok(Outcome::TimedOut),
-            (Condition::Sleep(_) | Condition::Backoff, _) => "a sleep",
-            (Condition::Signal { .. }, _) => "a wait for a signal",
-            (Condition::Jobs(_), _) => "a wait for the same jobs in the same order",
-        };
-        Err(fatal(format!("`{}`: an earlier attempt used this name for a step that isn't {expected}", wait.name)))
+        match (&wait.condition, self.event(wait)) {
+            (_, Some((outcome, stored))) if stored == value => Ok(outcome),
+            (Condition::Sleep(_), _) if value.parse::<u64>().is_ok() => Ok(Outcome::Elapsed),
+            (Condition::Signal { .. }, _) if value == TIMED_OUT => Ok(Outcome::TimedOut),
+            _ => Err(other_kind(&wait.name)),
+        }
     }
 }
 

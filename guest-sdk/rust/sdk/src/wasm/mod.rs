@@ -147,6 +147,14 @@ impl Imports {
         workflow::patched(id, parent)
     }
 
+    pub(crate) fn retire_patch(&self, id: &str, parent: Option<&str>) {
+        workflow::retire_patch(id, parent);
+    }
+
+    pub(crate) fn withhold_result(&self, reason: &str) {
+        context::withhold_result(reason);
+    }
+
     pub(crate) fn abort(&self, message: &str) -> ! {
         flush_stdout();
         workflow::abort(message);

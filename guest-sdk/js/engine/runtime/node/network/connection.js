@@ -2,7 +2,7 @@
 
 import { io, sockets } from '#native'
 import { currentContext, enterContext, runInContext } from '../../core/async-context.js'
-import { Watcher } from '../../core/io.js'
+import { events, Watcher } from '../../core/io.js'
 import { throwIfFailed } from '../../core/microtasks.js'
 import { attemptOf, currentOwner, ownerOf, runningAttempt, withAttempt } from '../../core/owner.js'
 import { socketError } from './errors.js'
@@ -28,6 +28,7 @@ export class Connection {
   /** The attempt whose code has written last, and the one that was running then. */
   #lastWrite = currentAttempts()
   #isAnswered = true
+  #eventsBeforeWrite = 0
 
   constructor(address, port) {
     this.address = address
@@ -50,6 +51,7 @@ export class Connection {
       }
     }
     const finish = () => {
+      events.count++
       ;[this.#input, this.#output, this.localAddress, this.localPort] = sockets.finishConnect(this.#socket)
     }
     if (attempt(() => (this.#socket = sockets.startConnect(this.address, this.port)))) {
@@ -69,12 +71,14 @@ export class Connection {
         return error.payload?.tag === 'closed' ? callback(undefined, null) : callback(this.#explain(error, 'read'))
       }
       if (bytes.length === 0) return this.read(callback)
+      events.count++
       this.#isAnswered = true
       callback(undefined, bytes)
     }
     this.#reading = new Watcher(this.#input, onReady, () => this.hasRef)
     this.#reading.isTransfer = false
     this.#reading.isHandlerWaiting = () => ownerOf(this.#user) === 'handler' && !this.#isAnswered
+    this.#reading.awaitsReplySince = (count) => this.hasRef && !this.#isAnswered && this.#eventsBeforeWrite > count
   }
 
   /** What arrives belongs to the running attempt, unless it answers what left-over code has just written. */
@@ -93,6 +97,7 @@ export class Connection {
     if (currentOwner() !== undefined) this.#user = currentContext()
     this.#lastWrite = currentAttempts()
     this.#isAnswered = false
+    this.#eventsBeforeWrite = events.count
     let rest = bytes
     try {
       for (let written = -1; written !== 0 && rest.length > 0; rest = rest.subarray(written)) {

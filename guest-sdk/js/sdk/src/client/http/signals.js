@@ -6,7 +6,7 @@ import { lockTimeoutParameter } from './api.js'
 /** @import { NewSignal, SentSignal } from '../new-signal.js' */
 
 /**
- * Sends a signal through the daemon. Retries are safe, because a job keeps only the first signal of a name.
+ * Sends a signal through the daemon. Retries are safe, because the same signal again is a duplicate.
  * @param {Api} api
  * @param {NewSignal} signal
  * @returns {Promise<SentSignal>}

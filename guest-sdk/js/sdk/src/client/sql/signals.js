@@ -15,6 +15,7 @@ import { databaseError, explain, transactionId } from './script.js'
 const REFUSALS = /** @type {const} */ ([
   ['there is no such job', 404, 'not_found', 'with `connection`, ids must be given in full'],
   ['the job has finished', 409, 'job_finished', 'only unfinished and dead jobs accept signals'],
+  ['with another value', 409, 'conflicting_signal', 'give each event its own name'],
   ['has timed out', 409, 'signal_timed_out', 'the job continues without it'],
   ['too many signals', 409, 'too_many_signals', 'the limit is 100 per job'],
 ])

@@ -6,7 +6,7 @@ import _ "unsafe" // for go:linkname
 //
 //go:linkname sbrk
 
-// The SDK needs the next four functions because Go has no public way to hold off the scheduler and the collector, to
+// The SDK needs the next functions because Go has no public way to hold off the scheduler and the collector, to
 // wait for WASI 0.2 events, or to tell goroutines apart. They can go when Go supports components natively.
 
 // uninterrupted calls a function during which no other goroutine runs and no garbage is collected.
@@ -33,20 +33,92 @@ var setFrozen = func(isFrozen bool) {
 	}
 }
 
-// labelledStacks returns a stack for each blocked goroutine that has profiler labels, in the format of Callers. Its
-// last entry is the go statement.
+// ownStacks returns a stack for each blocked goroutine of the running attempt, in the format of Callers. Its last entry
+// is the go statement.
 //
-//go:linkname labelledStacks
-var labelledStacks = func() (stacks [][]uintptr) {
+//go:linkname ownStacks
+var ownStacks = func() (stacks [][]uintptr) {
 	mp := acquirem()
 	defer releasem(mp)
 	for _, gp := range allgs {
-		if gp.labels != nil && readgstatus(gp) == _Gwaiting {
+		if isBlockedInAttempt(gp) {
 			stack := make([]uintptr, 128)
 			stacks = append(stacks, append(stack[:gcallers(gp, 0, stack)], gp.gopc))
 		}
 	}
 	return stacks
+}
+
+// runningAttempt identifies the goroutines and timers of the running attempt.
+var runningAttempt struct {
+	number  uintptr
+	handler *g
+	// firstGoid is the lowest id of a goroutine that was started during the attempt.
+	firstGoid uint64
+}
+
+// beginAttempt must be called by the goroutine that runs the handler.
+//
+//go:linkname beginAttempt
+var beginAttempt = func() {
+	runningAttempt.number++
+	runningAttempt.handler = getg()
+	runningAttempt.firstGoid = getg().m.p.ptr().goidcache
+}
+
+// isBlockedInAttempt leaves out os/signal, which sleeps in a loop.
+func isBlockedInAttempt(gp *g) bool {
+	return gp.goid >= runningAttempt.firstGoid && readgstatus(gp) == _Gwaiting && !isSystemGoroutine(gp, false) &&
+		funcname(findfunc(gp.startpc)) != "os/signal.loop"
+}
+
+// nextOwnTimer returns the nanoseconds until the next one-shot timer of the running attempt is due. That is a timer that
+// one of its goroutines has passed a function to, or is waiting for.
+//
+//go:linkname nextOwnTimer
+var nextOwnTimer = func() int64 {
+	mp := acquirem()
+	defer releasem(mp)
+	next := int64(maxWhen)
+	consider := func(t *timer) {
+		if t != nil && t.period == 0 && t.when > 0 {
+			next = min(next, t.when)
+		}
+	}
+	for _, entry := range mp.p.ptr().timers.heap {
+		if t := entry.timer; !t.isChan && t.seq == runningAttempt.number {
+			consider(t)
+		}
+	}
+	for _, gp := range allgs {
+		if isBlockedInAttempt(gp) {
+			consider(gp.timer)
+			for waiting := gp.waiting; waiting != nil; waiting = waiting.waitlink {
+				if channel := waiting.c.get(); channel != nil {
+					consider(channel.timer)
+				}
+			}
+		}
+	}
+	return max(0, next-nanotime())
+}
+
+// newTimer and resetTimer note which attempt has set a timer of time.AfterFunc, in a field that it doesn't use.
+func newTimer(when, period int64, f func(arg any, seq uintptr, delay int64), arg any, c *hchan) *timeTimer {
+	t := originalNewTimer(when, period, f, arg, c)
+	markTimer(t)
+	return t
+}
+
+func resetTimer(t *timeTimer, when, period int64) bool {
+	markTimer(t)
+	return originalResetTimer(t, when, period)
+}
+
+func markTimer(t *timeTimer) {
+	if gp := getg(); !t.isChan && (gp == runningAttempt.handler || gp.goid >= runningAttempt.firstGoid) {
+		t.seq = runningAttempt.number
+	}
 }
 
 // schedulerState returns the nanoseconds until another goroutine can run. hasIdleWork says that the scheduler has work
