@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use jobq_config::{credentials, suggest};
-use jobq_daemon::api::jobs::change;
+use jobq_daemon::api::jobs::operations;
 use jobq_sandbox::plugins::Precompiled;
 
 use crate::client::DaemonUrl;
@@ -80,10 +80,10 @@ enum Command {
     #[command(after_help = logs::HELP)]
     Logs(logs::Args),
     /// Retry failed, dead or cancelled jobs now
-    #[command(after_help = retry::HELP, override_usage = retry::USAGE, mut_arg("status", |arg| many::states(arg, change::RETRY.from)))]
+    #[command(after_help = retry::HELP, override_usage = retry::USAGE, mut_arg("status", |arg| many::states(arg, operations::RETRY.from)))]
     Retry(retry::Args),
     /// Cancel unfinished jobs
-    #[command(after_help = cancel::HELP, override_usage = cancel::USAGE, mut_arg("status", |arg| many::states(arg, change::CANCEL.from)))]
+    #[command(after_help = cancel::HELP, override_usage = cancel::USAGE, mut_arg("status", |arg| many::states(arg, operations::CANCEL.from)))]
     Cancel(cancel::Args),
     /// Send a signal, such as an approval, to a job
     #[command(after_help = signal::HELP, override_usage = signal::USAGE, allow_negative_numbers = true)]
@@ -101,7 +101,7 @@ enum Command {
     #[command(after_help = reload::HELP)]
     Reload,
     /// Delete jobs by id or filter
-    #[command(after_help = delete::HELP, override_usage = delete::USAGE, mut_arg("status", |arg| many::states(arg, change::DELETE.from)))]
+    #[command(after_help = delete::HELP, override_usage = delete::USAGE, mut_arg("status", |arg| many::states(arg, operations::DELETE.from)))]
     Delete(delete::Args),
     /// Wait for jobs to finish
     #[command(after_help = wait::HELP)]

@@ -1,7 +1,7 @@
 /** Requests that modify the queue. Each returns a message that describes the result. */
 
 import { ApiError, jobPath, post, send, sendJson } from './api/client';
-import type { DryRun, EnqueuedJob, Job, JobStatus } from './api/schema';
+import type { ChangedJob, DryRun, EnqueuedJob, Job, JobStatus } from './api/schema';
 import { ENDED_STATUSES, type Filters, WAITING_STATUSES } from './filters';
 import { count, plural, shortId } from './format';
 
@@ -24,12 +24,21 @@ export const MAX_SELECTION = 100_000;
 
 const CONCURRENT_REQUESTS = 4;
 
+const MAX_NOTES = 3;
+
 /** A job as the user saw it. */
 export type Seen = Pick<Job, 'id' | 'status'>;
 
 export async function changeJob(verb: Verb, job: Seen): Promise<string> {
-  await (verb === 'delete' ? deleteJob(job) : post(`${jobPath(job.id)}/${verb}`));
-  return `1 job ${DONE[verb]}`;
+  const note = await change(verb, job);
+  return note ? `1 job ${DONE[verb]}; ${note}` : `1 job ${DONE[verb]}`;
+}
+
+/** Returns what the user should know, such as that a retried job runs without its parent. */
+async function change(verb: Verb, job: Seen): Promise<string | null | undefined> {
+  if (verb !== 'delete') return (await post<ChangedJob>(`${jobPath(job.id)}/${verb}`)).note;
+  await deleteJob(job);
+  return undefined;
 }
 
 /** Requires the state that the user saw, because deleting a dead job that someone has just retried would lose work. */
@@ -41,15 +50,19 @@ async function deleteJob({ id, status }: Seen): Promise<void> {
 export async function changeJobs(verb: Verb, jobs: Seen[]): Promise<string> {
   const waiting = [...jobs];
   const errors: ApiError[] = [];
+  const notes: string[] = [];
   const work = async () => {
     for (let job = waiting.pop(); job; job = waiting.pop()) {
-      await changeJob(verb, job).catch((error: ApiError) => errors.push(error));
+      const note = await change(verb, job).catch((error: ApiError) => void errors.push(error));
+      if (note) notes.push(`job ${shortId(job.id)}: ${note}`);
     }
   };
   await Promise.all(Array.from({ length: CONCURRENT_REQUESTS }, work));
   if (errors.length === jobs.length) throw errors[0];
   const done = `${plural(jobs.length - errors.length, 'job')} ${DONE[verb]}`;
-  return errors[0] ? `${done}; ${errors.length} failed: ${errors[0].message}` : done;
+  const failed = errors[0] ? [`${errors.length} failed: ${errors[0].message}`] : [];
+  const more = notes.length > MAX_NOTES ? [`${count(notes.length - MAX_NOTES)} more like that`] : [];
+  return [done, ...failed, ...notes.slice(0, MAX_NOTES), ...more].join('; ');
 }
 
 /** The states of the jobs that a verb changes for a filter. */

@@ -122,7 +122,9 @@ impl From<postgres::OpenError> for OpenError {
 ///
 /// Fails if the file holds tables that [`open`] would refuse. Problems with the file itself aren't reported.
 pub fn check_tables(options: QueueOptions) -> Result<(), OpenError> {
-    use sqlite::OpenError::{DroppedTable, HardLinks, ImportableTable, Moved, Newer, UnrelatedTable, Unreleased};
+    use sqlite::OpenError::{
+        DroppedTable, HardLinks, ImportableTable, MountedAlone, Moved, Newer, UnrelatedTable, Unreleased,
+    };
     match SqliteStore::open(options, OpenMode::ReadOnly) {
         Err(
             error @ (UnrelatedTable { .. }
@@ -131,6 +133,7 @@ pub fn check_tables(options: QueueOptions) -> Result<(), OpenError> {
             | Unreleased { .. }
             | Newer { .. }
             | Moved { .. }
+            | MountedAlone { .. }
             | HardLinks { .. }),
         ) => Err(error.into()),
         _ => Ok(()),

@@ -239,15 +239,15 @@ async fn follow_ups_and_log_lines_are_stored() {
 }
 
 #[tokio::test]
-async fn a_stop_requeues_a_job_that_does_not_end() {
+async fn a_stop_does_not_repeat_a_job_that_has_only_one_attempt() {
     let app = App::new();
     let id = app.enqueue("endless").await;
     app.until(&id, |job| job.progress.is_some()).await;
     let App { store, pool, .. } = app;
     pool.stop(CancellationToken::new()).await;
     let job = store.find(&id).await.unwrap().unwrap();
-    assert_eq!((job.status, job.attempts), (Status::Pending, 0));
-    assert_eq!(store.attempts(&id).await.unwrap()[0].outcome, Outcome::Requeued);
+    assert_eq!((job.status, job.attempts), (Status::Dead, 1));
+    assert_eq!(store.attempts(&id).await.unwrap()[0].outcome, Outcome::Lost);
 }
 
 #[tokio::test]

@@ -85,3 +85,19 @@ fn a_bulk_file_with_a_wrong_reference_adds_nothing() {
     assert!(output.stderr.contains("line 2") && output.stderr.contains("ref `a`"), "{output:?}");
     assert!(!project.path("jobq.db").exists() || project.count("SELECT count(*) FROM jobs") == 0);
 }
+
+#[test]
+fn only_a_retry_by_id_runs_a_job_without_its_parent() {
+    let project = project();
+    let parent = project.enqueue("answers", r#"{"do": "fatal", "message": "no"}"#, &[]);
+    let report = project.enqueue("echo", "{}", &["--after", &parent]);
+    project.jobq(&["run", "--drain"]);
+    let bulk = project.jobq(&["retry", "--status", "cancelled", "--type", "echo"]);
+    assert!(bulk.stderr.contains("a parent didn't complete"), "{bulk:?}");
+    assert_eq!(status(&project, &report), "cancelled");
+
+    let by_id = project.jobq(&["retry", &report]);
+    assert!(by_id.stderr.contains(&format!("it runs without its parent {parent}, which is dead")), "{by_id:?}");
+    project.jobq(&["run", "--drain"]);
+    assert_eq!(status(&project, &report), "completed");
+}

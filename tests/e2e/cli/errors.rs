@@ -123,3 +123,11 @@ fn a_command_that_waits_for_a_reader_of_a_rollback_journal_reports_it() {
     assert!(child.wait().unwrap().success());
     assert_eq!(project.count("SELECT count(*) FROM jobs"), 1);
 }
+
+#[test]
+fn a_database_that_is_mounted_without_its_directory_is_refused() {
+    let project = TestProject::at(None, "[queue]\ndatabase = 'disk/jobq.db'\n");
+    let script = r#"touch outside.db disk/jobq.db && mount --bind outside.db disk/jobq.db && exec "$0" migrate"#;
+    let output = project.with_tmpfs("size=8m", "sh").args(["-c", script, env!("CARGO_BIN_EXE_jobq")]).output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("is mounted without its directory"), "{output:?}");
+}

@@ -24,7 +24,7 @@ fn a_job_that_the_host_has_no_memory_for_waits_without_losing_an_attempt() {
     let line = eventually("the host to run out of memory", || {
         let log = fs::read_to_string(&log).unwrap();
         assert!(daemon.try_wait().unwrap().is_none(), "{log}");
-        log.lines().find(|line| line.contains("without counting this attempt")).map(str::to_owned)
+        log.lines().find(|line| line.contains("the host has ended an attempt")).map(str::to_owned)
     });
     assert!(line.contains(&id) && line.contains("WARN") && line.contains("Cannot allocate memory"), "{line}");
     let job = eventually("the attempt to be recorded", || {

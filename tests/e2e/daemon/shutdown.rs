@@ -120,3 +120,20 @@ fn many_guests_with_debug_information_are_requeued_in_time() {
     daemon.stop_within(grace);
     assert_requeued(&project, 16);
 }
+
+#[gate_test]
+fn a_job_that_must_not_be_repeated_is_dead_after_the_grace_period() {
+    let project =
+        TestProject::new("[worker]\nconcurrency = 3\nshutdown_grace = '0s'\n[jobs.lost]\ndead_on = ['lost']\n");
+    project.plugin("steps", "steps").plugin("lost", "steps");
+    let payload = r#"[{"op": "begin", "name": "charge"}, {"op": "sleep", "ms": 3600000}]"#;
+    let once = [project.enqueue("steps", payload, &["--max-attempts", "1"]), project.enqueue("lost", payload, &[])];
+    let repeatable = project.enqueue("steps", payload, &[]);
+    let daemon = project.daemon();
+    project.await_count("SELECT count(*) FROM jobs__steps", 3);
+    daemon.stop();
+    for id in once {
+        assert!(project.await_death(&id).contains("`worker.shutdown_grace`"));
+    }
+    assert_eq!(project.show(&repeatable)["status"], "pending");
+}

@@ -43,7 +43,7 @@ fn a_waiting_job_holds_no_slot_uses_no_attempt_and_wakes_once() {
 }
 
 #[test]
-fn a_signal_before_the_wait_is_kept_and_the_first_one_wins() {
+fn a_signal_before_the_wait_is_kept_and_another_value_is_refused() {
     let project = project();
     let id = start(&project, &[wait("go", Some(0))], &["--key", "order-42"]);
     let send = |args: &[&str]| {
@@ -53,8 +53,8 @@ fn a_signal_before_the_wait_is_kept_and_the_first_one_wins() {
     };
     let by_key = send(&["--type", "steps", "--key", "order-42", "go", "-"]);
     assert_eq!(by_key, json!({ "id": id, "name": "go", "duplicate": false }));
-    assert_eq!(send(&[&id[..30], "go", "-2"]), json!({ "id": id, "name": "go", "duplicate": true }));
-    project.assert_exit(&["signal", &id, "go"], 0, "duplicate");
+    assert_eq!(send(&[&id[..30], "go", "-1"]), json!({ "id": id, "name": "go", "duplicate": true }));
+    project.assert_exit(&["signal", &id, "go", "-2"], 4, "with another value");
 
     let _daemon = project.daemon();
     assert_eq!(project.await_operations(&id), ["-1"]);
@@ -85,7 +85,7 @@ fn an_idle_daemon_notices_a_signal_that_is_inserted() {
         )
     };
     project.execute(&format!("BEGIN; {}; ROLLBACK", insert("1")));
-    project.execute(&format!("BEGIN; {}; {} ON CONFLICT DO NOTHING; COMMIT", insert("2"), insert("3")));
+    project.execute(&format!("BEGIN; {}; {} ON CONFLICT DO NOTHING; COMMIT", insert("2"), insert("2")));
     assert_eq!(project.await_operations(&id), ["2"]);
     assert_eq!(project.show(&id)["signals"][0]["sent_by"], Value::Null);
 }
@@ -197,6 +197,28 @@ fn bad_input_is_explained_and_changes_nothing() {
     ));
     project.assert_exit(&["signal", &id, "last", "@largest"], 0, "sent");
     project.assert_exit(&["signal", &id, "extra"], 4, "too many signals");
-    project.assert_exit(&["signal", &id, "last"], 0, "duplicate");
+    project.assert_exit(&["signal", &id, "last", "@largest"], 0, "duplicate");
     assert_eq!(project.count("SELECT count(*) FROM jobs__signals"), 100);
+}
+
+#[test]
+fn an_approval_does_not_outlive_its_payload() {
+    let project = project();
+    let payload = |amount: u32| json!([wait("approved", None), { "op": "sleep", "ms": amount }]).to_string();
+    let id = project.enqueue("steps", &payload(10), &["--key", "order"]);
+    let approve = || project.assert_exit(&["signal", &id, "approved"], 0, "sent the signal");
+    let signals = || project.show(&id)["signals"].as_array().unwrap().len();
+
+    approve();
+    project.enqueue("steps", &payload(10), &["--key", "order", "--replace"]);
+    assert_eq!(signals(), 1);
+    project.enqueue("steps", &payload(9000), &["--key", "order", "--replace"]);
+    assert_eq!(signals(), 0);
+    approve();
+    assert_eq!(project.jobq(&["edit", &id, "--payload", &payload(20)]).code, 0);
+    assert_eq!(signals(), 0);
+    approve();
+    project.jobq(&["cancel", &id]);
+    assert_eq!(project.jobq(&["retry", &id, "--fresh"]).code, 0);
+    assert_eq!(signals(), 0);
 }

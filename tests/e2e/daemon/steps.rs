@@ -261,3 +261,24 @@ fn max_attempts_counts_the_failures_since_the_last_finished_step() {
     let id = project.enqueue("steps", &stalled, &["--max-attempts", "1"]);
     assert_eq!(project.await_status(&id, "dead")["attempts"], 1);
 }
+
+#[test]
+fn a_compiled_handler_is_not_suspended_with_a_file_open_for_writing() {
+    let project = project("");
+    let _daemon = project.daemon();
+    let payload = json!([{ "op": "hold", "path": "/trace/rows" }, { "op": "wait", "name": "nap", "ms": 3_600_000 }]);
+    let error = project.await_death(&project.enqueue("steps", &payload.to_string(), &[]));
+    assert!(error.contains("/trace/rows is open for writing"), "{error}");
+}
+
+#[test]
+fn a_handler_can_withhold_its_result() {
+    let project = project("");
+    let _daemon = project.daemon();
+    let id = project.enqueue("steps", r#"[{"op": "withhold", "reason": "it is a cycle"}]"#, &[]);
+    let job = project.await_status(&id, "completed");
+    assert_eq!(
+        (&job["result"], &job["error"]),
+        (&Value::Null, &json!("the result is withheld, because it is a cycle"))
+    );
+}

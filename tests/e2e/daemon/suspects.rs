@@ -23,14 +23,14 @@ struct Supervisor {
 }
 
 impl Supervisor {
-    /// The types `a` and `b` send a request. Jobs have one attempt, and leases never expire.
+    /// The types `a` and `b` send a request. Jobs have two attempts, and leases never expire.
     fn new() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         listener.set_nonblocking(true).unwrap();
         let grant = format!("http = [\"http://{}\"]", listener.local_addr().unwrap());
         let project = TestProject::new(&format!(
             "[worker]\nlease = \"1h\"\nconcurrency = 8\n\
-             [defaults]\nmax_attempts = 1\ntimeout = \"1h\"\nbackoff = {{ base = \"0s\", max = \"0s\" }}\n\
+             [defaults]\nmax_attempts = 2\ntimeout = \"1h\"\nbackoff = {{ base = \"0s\", max = \"0s\" }}\n\
              [jobs.a]\nconcurrency = 6\n{grant}\n[jobs.b]\n{grant}\n"
         ));
         project.plugin("a", "http").plugin("b", "http");

@@ -7,6 +7,7 @@ mod fleet;
 mod idle;
 mod interrupted;
 mod lost_responses;
+mod payloads;
 mod releases;
 pub(crate) mod retention;
 mod schedules;

@@ -96,11 +96,11 @@ fn assert_shuts_down(arena: &mut Arena) {
     let status = arena.served.daemon.await_end();
     assert!(status.success(), "{status}\n{}", arena.served.daemon.log());
 
-    let requeued = arena.project().count("SELECT count(*) FROM jobs WHERE status = 'pending'");
+    let lost = arena.project().count("SELECT count(*) FROM jobs WHERE status = 'dead' AND error LIKE 'lost: %'");
     let abandoned = arena.project().count("SELECT count(*) FROM jobs WHERE status = 'running'");
-    assert_eq!(requeued + abandoned, ATTACKERS as i64);
+    assert_eq!(lost + abandoned, ATTACKERS as i64);
     if abandoned > 0 {
-        eventually("the warning", || arena.served.daemon.log().contains("these jobs will run again").then_some(()));
+        eventually("the warning", || arena.served.daemon.log().contains("will count as lost").then_some(()));
     }
 }
 
@@ -250,7 +250,7 @@ attacks! {
         "(local.set $a (call $instance-network.instance-network))",
         "(call $ip-name-lookup.resolve-addresses [a] ['localhost'] [0])",
     )));
-    huge_result: ends(["failed:", "`max_result`"], &program("", "(call $fd_write [1] (call $buffer [0x800000]) [0])"));
+    huge_result: ends(["completed:", "`max_result`"], &program("", "(call $fd_write [1] (call $buffer [0x800000]) [0])"));
 }
 
 // Memory.

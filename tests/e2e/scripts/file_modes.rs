@@ -17,6 +17,7 @@ const SCRIPT: &str = r"
       await fs.promises.copyFile('/data/moved', '/data/overwritten')
       fs.renameSync(fs.mkdtempSync('/data/'), '/data/temporary')
       fs.mkdirSync('/data/outer/inner/', { recursive: true, mode: 0o700 })
+      fs.cpSync('/data/outer', '/data/above/copy', { recursive: true })
       fs.writeFileSync('/data/plain', 'text')
       fs.copyFileSync('/data/plain', '/data/plain-copy')
       process.umask(0o077)
@@ -36,7 +37,8 @@ fn a_file_that_is_created_as_private_is_private() {
     for name in ["written", "copied", "moved", "overwritten", "masked"] {
         assert_eq!((mode(name), fs::read_to_string(path(name)).unwrap()), (0o600, "text".to_owned()), "{name}");
     }
-    assert_eq!(["temporary", "outer", "outer/inner"].map(mode), [0o700; 3]);
+    assert_eq!(["temporary", "outer", "outer/inner", "above/copy", "above/copy/inner"].map(mode), [0o700; 5]);
+    assert_eq!(mode("above"), mode(""));
     fs::write(path("of-the-host"), "").unwrap();
     assert_eq!(["plain", "plain-copy"].map(mode), [mode("of-the-host"); 2]);
 }

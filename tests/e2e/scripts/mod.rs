@@ -8,6 +8,7 @@ mod file_modes;
 mod files;
 mod loading;
 mod long_workflows;
+mod missing_work;
 mod network;
 mod pending_work;
 mod python;

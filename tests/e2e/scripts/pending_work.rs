@@ -25,9 +25,12 @@ fn echo() -> u16 {
 }
 
 #[test]
-fn timers_and_idle_connections_do_not_delay_a_completion() {
+fn later_timers_intervals_and_idle_connections_do_not_delay_a_completion() {
     let body = "await once(connect(), 'connect')
-        setTimeout(() => { throw new Error('it has waited') }, 1000)
+        const fail = () => { throw new Error('it has waited') }
+        setTimeout(fail, 3000)
+        setInterval(fail, 1000)
+        setTimeout(fail, 1000).unref()
         return 1";
     assert_eq!(run_connecting(echo(), "", body).result(), 1);
 }
@@ -41,12 +44,53 @@ fn unsent_data_is_sent_after_the_handler_has_returned() {
 }
 
 #[test]
-fn a_request_that_outlasts_the_timeout_does_not_undo_the_result() {
+fn a_request_that_outlasts_the_timeout_fails_the_attempt() {
     let port = serve(|mut stream| _ = stream.read_to_end(&mut Vec::new()));
     let source = format!("export function handle() {{ fetch('http://127.0.0.1:{port}'); return 1 }}");
     let attempt = run_with(&format!("timeout = \"2s\"\nhttp = [\"http://127.0.0.1:{port}\"]"), &source, "{}");
-    assert_eq!(attempt.result(), 1);
-    assert_eq!(attempt.report()["log"][0]["level"], "warn", "{attempt:?}");
+    assert!(attempt.error("timed_out").contains("an HTTP request that it had started was still open"), "{attempt:?}");
+}
+
+#[test]
+fn a_batch_that_is_about_to_be_sent_is_sent_before_a_completion_or_a_suspension() {
+    let flush = "const flush = () => {
+          const socket = connect()
+          socket.write('batch')
+          socket.on('data', (answer) => console.log(`sent ${answer}`))
+        }";
+    for (body, outcome) in [
+        ("setTimeout(flush, 200)", "completed"),
+        ("flush()", "completed"),
+        ("await ctx.step('track', () => void setTimeout(flush, 200)); await ctx.sleep('nap', '1d')", "snoozed"),
+        ("process.on('beforeExit', () => console.log('sent batch')); await ctx.sleep('nap', '1d')", "snoozed"),
+    ] {
+        let report = run_connecting(echo(), "", &format!("{flush}\n{body}")).report();
+        assert_eq!([&report["outcome"], &report["log"][0]["message"]], [outcome, "sent batch"], "{body}: {report}");
+    }
+}
+
+#[test]
+fn a_timer_that_always_sets_another_delays_a_completion_only_once() {
+    assert_eq!(
+        run("export function handle() { const again = () => setTimeout(again, 50); again(); return 1 }", "{}").result(),
+        1
+    );
+}
+
+#[test]
+fn a_suspension_does_not_cut_off_a_compressed_file() {
+    let source = "import fs from 'node:fs'
+        import { finished } from 'node:stream/promises'
+        import zlib from 'node:zlib'
+        export async function handle({ ends }, ctx) {
+          const gzip = zlib.createGzip()
+          const file = gzip.pipe(fs.createWriteStream('/tmp/rows.gz', { flags: 'a' }))
+          await ctx.step('first', () => void gzip.write('row'))
+          if (ends) await ctx.step('end', () => (gzip.end(), finished(file)))
+          await ctx.sleep('nap', '1d')
+        }";
+    assert!(run(source, "{}").error("failed").contains("a `zlib` stream is writing to a file"));
+    assert_eq!(run(source, r#"{"ends": true}"#).report()["outcome"], "snoozed");
 }
 
 #[test]

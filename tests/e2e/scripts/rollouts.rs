@@ -89,12 +89,12 @@ const OVERLAP: &str = "
     return [charge, isPatched]";
 
 #[gate_test]
-fn old_code_that_continues_after_a_patch_decides_the_branch() {
+fn old_code_does_not_continue_after_a_patch() {
     let project = flow(OVERLAP);
     let _daemon = project.daemon();
     let id = project.enqueue("flow", r#"{"endsAfter": "patch"}"#, &["--max-attempts", "3"]);
-    assert_eq!(result(&project, &id), json!(["captured", false]));
-    assert_eq!(steps(&project.show(&id)), ["charge finished", "label finished"]);
+    assert_eq!(result(&project, &id), json!(["authorised", true]));
+    assert_eq!(steps(&project.show(&id))[1..], ["charge finished", "label finished"]);
 }
 
 #[gate_test]

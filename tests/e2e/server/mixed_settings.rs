@@ -49,7 +49,6 @@ fn an_attempt_keeps_the_lease_the_deadline_and_the_limits_of_its_claim() {
     let length = format!("{} - {}", project.millis("lease_until"), project.millis("started_at"));
     assert!(project.count(&format!("SELECT {length} FROM jobs WHERE id = '{long}'")) >= 3_600_000);
 
-    second.report("complete", &lease, &json!({ "result": "longer than ten bytes" })).problem(413, "too_large");
-    second.done("fail", &lease, &json!({ "error": "no luck" }));
-    assert_eq!(second.job(&long)["status"], "dead");
+    second.done("fail", &lease, &json!({ "error": "longer than ten bytes" }));
+    assert_eq!((&second.job(&long)["status"], &second.job(&long)["error"]), (&json!("dead"), &json!("longer tha")));
 }

@@ -71,6 +71,7 @@ const OPERATIONS: &[&str] = &[
     "post /v1/work/log",
     "post /v1/work/progress",
     "post /v1/work/renew",
+    "post /v1/work/requeue",
     "post /v1/work/snooze",
     "post /v1/work/step/abort",
     "post /v1/work/step/begin",

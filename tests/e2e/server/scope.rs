@@ -125,6 +125,7 @@ const ATTEMPTS: &[(&str, &str, u16)] = &[
     ("POST /v1/work/step/wait-for-first", r#"{"lease": "{lease}", "waits": [{"name": "a"}]}"#, 403),
     ("POST /v1/work/step/wait-for-first", r#"{"lease": "{waiting}", "waits": [{"name": "a", "ids": ["{id}"]}]}"#, 409),
     ("POST /v1/work/fail", r#"{"lease": "{lease}", "error": ""}"#, 403),
+    ("POST /v1/work/requeue", r#"{"lease": "{lease}"}"#, 403),
     ("POST /v1/work/snooze", r#"{"lease": "{lease}", "for_ms": 1}"#, 403),
     ("POST /v1/work/complete", r#"{"lease": "{lease}"}"#, 403),
     ("POST /v1/work/complete/batch", r#"{"completions": [{"lease": "{lease}"}]}"#, 200),

@@ -144,8 +144,6 @@ fn each_end_of_an_attempt_has_the_effect_that_it_has_for_plugins() {
     assert_eq!((&again["id"], &again["attempt"]), (&json!(id), &json!(2)), "no backoff of an hour");
     served.report("complete", &first, &json!({ "result": 1 })).problem(409, "lease_lost");
     assert_eq!(served.renew(&[&first, &again["lease"]])["ended"], json!([{ "lease": first, "reason": "lost" }]));
-    let long = json!({ "result": "more than ten" });
-    served.report("complete", &again["lease"], &long).problem(413, "too_large");
     served.done("complete", &again["lease"], &json!({}));
     assert_eq!(
         (&served.job(&id)["result"], served.outcomes(&id)),
@@ -441,10 +439,10 @@ fn each_completion_of_a_batch_succeeds_or_fails_on_its_own() {
     for _ in 0..2 {
         let errors = served.post("/v1/work/complete/batch", &body).json()["errors"].clone();
         let codes: Vec<_> = errors.as_array().unwrap().iter().map(|error| error["code"].as_str()).collect();
-        assert_eq!(codes, [None, Some("lease_lost"), Some("too_large"), None]);
+        assert_eq!(codes, [None, Some("lease_lost"), None, None]);
     }
     let jobs = ids.map(|id| served.job(&id)).map(|job| json!([job["status"], job["result"]]));
-    assert_eq!(json!(jobs), json!([["completed", "1"], ["cancelled", null], ["running", null], ["completed", "4"]]));
+    assert_eq!(json!(jobs), json!([["completed", "1"], ["cancelled", null], ["completed", null], ["completed", "4"]]));
 }
 
 #[test]

@@ -36,7 +36,8 @@ fn logs_progress_and_errors_are_redacted() {
 #[test]
 fn a_result_with_a_secret_is_withheld() {
     let served = served();
-    for (field, value, name) in [("result", URL, "URL"), ("withheld_secret", "OF_WORKER", "OF_WORKER")] {
+    for (field, value, name) in [("result", URL, "URL"), ("withheld", "it contains the secret OF_WORKER", "OF_WORKER")]
+    {
         let id = served.add(&json!({}));
         let response = served.post("/v1/work/complete", &json!({ "lease": served.lease(), field: value }).to_string());
         assert_eq!(response.status, 204, "{response:?}");

@@ -215,3 +215,32 @@ fn a_report_can_be_repeated_after_a_parent_of_its_jobs_was_cancelled() {
     }
     assert_eq!(served.project.count("SELECT count(*) FROM jobs"), 5);
 }
+
+#[test]
+fn the_history_has_every_outcome() {
+    let (served, _, lease) = charged();
+    served.report("step/begin", &lease, &json!({ "name": "large" }));
+    served.done("step/finish", &lease, &json!({ "name": "large", "value": "x".repeat(300_000) }));
+    served.report("step/begin", &lease, &json!({ "name": "ship" }));
+    served.report("step/fail", &lease, &json!({ "name": "ship", "failure": { "message": "no" }, "fatal": true }));
+    served.done("fail", &lease, &json!({ "error": "crashed" }));
+
+    let history = served.report("step/history", &served.lease(), &json!({})).json();
+    assert_eq!(history["names"], json!(["charge", "large", "ship"]));
+    let outcomes = &history["outcomes"];
+    assert_eq!(
+        [&outcomes[0]["kind"], &outcomes[0]["value"], &outcomes[2]["failure"]["message"]],
+        ["step", "null", "no"]
+    );
+    assert_eq!(outcomes[1]["value"].as_str().unwrap().len(), 300_002);
+}
+
+#[test]
+fn a_job_that_is_handed_back_runs_again_only_if_it_may() {
+    let served = Served::external("");
+    for (job, status) in [(json!({ "max_attempts": 1 }), "dead"), (json!({}), "pending")] {
+        let id = served.add(&job);
+        served.done("requeue", &served.lease(), &json!({}));
+        assert_eq!(served.job(&id)["status"], status);
+    }
+}

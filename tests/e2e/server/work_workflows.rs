@@ -98,7 +98,7 @@ fn a_job_is_stuck_on_the_wrong_code_until_a_new_worker_arrives() {
 }
 
 #[test]
-fn old_code_that_continues_after_a_patch_decides_the_branch() {
+fn old_code_does_not_continue_after_a_patch() {
     let served = Served::external("[defaults]\nmax_attempts = 9\nbackoff = { base = '0s', max = '0s' }\n");
     served.add(&json!({}));
     let attempt = |work: &dyn Fn(&Value)| {
@@ -110,8 +110,8 @@ fn old_code_that_continues_after_a_patch_decides_the_branch() {
         |lease: &Value| served.report("step/patched", lease, &json!({ "id": "v2" })).json()["patched"] == true;
     attempt(&|lease| assert!(is_patched(lease)));
     attempt(&|lease| assert!(is_patched(lease)));
-    attempt(&|lease| step(&served, lease, "charge", &[]));
-    attempt(&|lease| assert!(!is_patched(lease)));
+    let refused = served.report("step/begin", &served.lease(), &json!({ "name": "charge", "reached": [] }));
+    assert!(refused.status == 409 && refused.body.contains("retirePatch"), "{refused:?}");
 }
 
 #[test]

@@ -151,7 +151,10 @@ fn the_jobs_of_a_filter_are_changed_together() {
     let dry = served.post("/v1/jobs/retry", r#"{"all": true, "dry_run": true}"#).json();
     assert_eq!((&dry["dry_run"], &dry["matched"]), (&json!(true), &json!(3)), "{dry}");
     let retried = served.post("/v1/jobs/retry", r#"{"filter": {"error": "customer 1"}}"#).json();
-    assert_eq!(retried, json!({ "retried": 1, "key_taken": 0, "no_step": 0, "changed_meanwhile": 0 }));
+    assert_eq!(
+        retried,
+        json!({ "retried": 1, "key_taken": 0, "no_step": 0, "parent_failed": 0, "changed_meanwhile": 0 })
+    );
     let dead = || served.get("/v1/dead")["groups"].as_array().unwrap().first().cloned();
     let group = eventually("three dead jobs", || dead().filter(|group| group["count"] == 3));
     let retry_group = |fingerprint: &Value| {

@@ -46,7 +46,7 @@ fn a_deployment_that_omits_a_limit_gets_the_default_capped_by_its_ceiling() {
     acme.deploy("acme.a", &with(returning("job.maxAttempts"), "settings", json!({ "max_attempts": 25 })));
     assert_eq!(acme.finish("acme.a")["result"], "25");
     acme.deploy("acme.a", &returning("100"));
-    assert_eq!(acme.finish("acme.a")["status"], "dead");
+    assert!(acme.finish("acme.a")["error"].as_str().unwrap().contains("`max_result` allows (2 B)"));
 }
 
 #[test]

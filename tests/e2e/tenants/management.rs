@@ -176,9 +176,9 @@ fn a_new_plan_applies_to_deployed_types_and_a_missing_one_suspends() {
     let served = start("[plans.small]\nmax_result = '1B'");
     let acme = served.sign_up("acme");
     acme.deploy("acme.a", &with(returning("123"), "settings", json!({ "max_result": "1KiB" })));
-    assert_eq!(acme.finish("acme.a")["status"], "completed");
+    assert_eq!(acme.finish("acme.a")["result"], "123");
     served.root().expect(200, "PUT", "/v1/tenants/acme", &json!({ "plan": "small" }));
-    assert_eq!(acme.finish("acme.a")["status"], "dead");
+    assert!(acme.finish("acme.a")["result"].is_null());
 
     served.reload(&settings(""));
     acme.send("POST", "/v1/jobs", &json!({ "type": "acme.a" })).refusal(409, "suspended", &["no plan `small`"]);

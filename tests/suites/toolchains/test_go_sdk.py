@@ -12,7 +12,26 @@ from support import go_modules
 from support.postgres import program
 from tools import HERE, REPO, environment, execute
 
-DROPPED = "they end with the attempt"
+TOTAL = """package main
+
+import "plugin.local/jobq"
+
+func main() { jobq.Handle(total) }
+
+func total(ctx *jobq.Context, isParent bool) (sum int, err error) {
+	if !isParent {
+		return 0, jobq.Fatal("no disk")
+	}
+	id, _ := jobq.Step(ctx, "start", func() (string, error) { return ctx.Enqueue("total", false, nil) })
+	jobs, err := jobq.WaitForJobs[int](ctx, "all", []string{id})
+	for _, job := range jobs {
+		if CONDITION {
+			sum += job.Result
+		}
+	}
+	return sum, err
+}
+"""
 
 
 @pytest.fixture(scope="module")
@@ -96,7 +115,7 @@ class TestTypes:
     def test_a_type_without_a_function_is_told_the_others(self, run):
         [attempt] = run("resize", {})
         assert (attempt["outcome"], attempt["fatal"]) == ("failed", False)
-        assert "`resize`, only for `count`, `files`, `leave`," in attempt["error"]
+        assert "`resize`, only for `ask`, `count`, `files`, `leave`," in attempt["error"]
 
     def test_registering_twice_names_the_type(self, run):
         [attempt] = run("count", "a", settings="env.REGISTER_TWICE = '1'")
@@ -138,8 +157,7 @@ class TestReuse:
 
     def test_a_goroutine_in_a_wait_retires_the_instance(self, run):
         first, second = run("leave", "waiting", "nothing")
-        assert DROPPED in messages(first)[0]
-        assert not second["warm"]
+        assert (messages(first), second["warm"]) == ([], False)
 
     def test_a_reader_keeps_its_connection(self, run, echo):
         assert results(run("socket", echo, echo, echo, settings=f"tcp = ['{echo}']")) == ["1", "2", "3"]
@@ -153,15 +171,35 @@ class TestReuse:
         assert objects - objects_before < 800
 
 
-class TestDroppedGoroutines:
-    def test_the_handlers_own_are_reported(self, run, echo):
-        attempts = run("leave", "sleeping", reuse=False) + run("socket", echo, reuse=False, settings=f"tcp = ['{echo}']")
-        for attempt in attempts:
-            [warning] = messages(attempt)
-            assert "1 of its goroutines" in warning and DROPPED in warning
+@pytest.mark.parametrize("reuse", [False, True])
+class TestLeftWork:
+    @pytest.mark.parametrize("state", ["napping", "selecting", "scheduled", "suspending"])
+    def test_a_timer_that_is_about_to_fire_does(self, run, state, reuse):
+        assert [messages(attempt) for attempt in run("leave", state, state, reuse=reuse)] == [["finished"]] * 2
 
-    def test_those_of_a_library_are_not(self, run):
-        assert messages(run("leave", "pool", reuse=False)[0]) == []
+    def test_a_reply_is_awaited(self, run, echo, reuse):
+        assert messages(run("ask", echo, reuse=reuse, settings=f"tcp = ['{echo}']")[0]) == ["finished"]
+
+    def test_idle_goroutines_neither_warn_nor_run(self, run, echo, reuse):
+        attempts = run("leave", "sleeping", "pool", "ticking", reuse=reuse)
+        attempts += run("socket", echo, reuse=reuse, settings=f"tcp = ['{echo}']")
+        assert [(attempt["outcome"], messages(attempt)) for attempt in attempts] == [("completed", [])] * 4
+
+    def test_a_step_that_nothing_waits_for_is_fatal(self, run, reuse):
+        [attempt] = run("leave", "stepping", reuse=reuse)
+        assert attempt["fatal"] and "step `late` hadn't begun" in attempt["error"]
+
+
+@pytest.mark.parametrize(("condition", "status"), [('job.ID != ""', "dead"), ('job.Error == ""', "completed")])
+def test_a_program_that_never_reads_a_status_gets_no_dead_child(jobq, tmp_path, condition, status):
+    project = Project(jobq, TEMPLATES["go"], "total", tmp_path)
+    (project.source / "main_test.go").unlink()
+    (project.source / "main.go").write_text(TOTAL.replace("CONDITION", condition))
+    project.build()
+    (project.dir / "jobq.toml").write_text("[server]\nlisten = 'off'\n[jobs.total]\nenqueue = ['total']\n")
+    execute(jobq, "enqueue", "total", "true", "--id", "parent", cwd=project.dir)
+    execute(jobq, "run", "--drain", cwd=project.dir)
+    assert json.loads(execute(jobq, "show", "parent", "-o", "json", cwd=project.dir).stdout)["status"] == status
 
 
 class TestBuild:

@@ -30,7 +30,7 @@ func ByKey(jobType, key string) Recipient {
 type SentSignal struct {
 	// ID is the id of the job.
 	ID string `json:"id"`
-	// Duplicate is true if the job already had a signal of this name, and keeps that value. If a response was lost,
+	// Duplicate is true if the job already had this signal, with the same value. If a response was lost,
 	// the earlier signal may be from this call.
 	Duplicate bool `json:"duplicate"`
 }
@@ -72,7 +72,8 @@ func prepareSignal(to Recipient, name string, value any) (newSignal, error) {
 // Signal sends a signal through the daemon. The job keeps it until its handler waits for that name. The value is
 // encoded like a payload, in up to 256 KiB, and nil is `null`. The request is retried like that of [Client.Enqueue].
 //
-// The refusals are [ErrNotFound], [ErrJobFinished], [ErrSignalTooLate], [ErrAmbiguousSignal] and [ErrTooManySignals].
+// The refusals are [ErrNotFound], [ErrJobFinished], [ErrConflictingSignal], [ErrSignalTooLate], [ErrAmbiguousSignal] and
+// [ErrTooManySignals].
 func (c *Client) Signal(ctx context.Context, to Recipient, name string, value any) (SentSignal, error) {
 	signal, err := prepareSignal(to, name, value)
 	if err != nil {

@@ -111,6 +111,9 @@ export class WrongState extends ApiError {}
 export class JobFinished extends WrongState {}
 /** The signal was refused because the job's wait for it has timed out. */
 export class SignalTooLate extends WrongState {}
+
+/** The job already has this signal, with another value. */
+export class ConflictingSignal extends WrongState {}
 /** The signal was refused because its job already has the maximum number of signals. */
 export class TooManySignals extends WrongState {}
 /** The idempotency key was used for a different request. */

@@ -38,6 +38,9 @@ const handlers = {
   async afterJob(ctx) {
     await ctx.step('notify', () => void failAfter(nextLine()))
   },
+  async duringRequest() {
+    failAfter(fetch(`${process.env.JOBQ_URL}/health`))
+  },
   async caught() {
     await new Promise((resolve) => void failAfter(nextTurn()).catch(resolve))
   },

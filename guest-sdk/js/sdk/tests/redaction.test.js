@@ -95,9 +95,9 @@ test('a secret that a limit cuts is dropped', async () => {
 })
 
 test('a result with a secret is withheld, and its follow-ups stay', async () => {
-  assert.deepEqual((await run(() => [KEY])).complete, { lease: 'lease', withheld_secret: 'KEY' })
+  assert.deepEqual((await run(() => [KEY])).complete, { lease: 'lease', withheld: 'it contains the secret KEY' })
   const { complete } = await run((_, ctx) => ({ child: ctx.enqueue('other'), key: KEY }))
-  assert.deepEqual(Object.keys(complete), ['lease', 'withheld_secret', 'enqueue'])
+  assert.deepEqual(Object.keys(complete), ['lease', 'withheld', 'enqueue'])
 })
 
 test('another result is never rewritten', async () => {

@@ -28,6 +28,7 @@ for (const hasListener of [true, false]) {
   test(`a rejection fails its attempt or its step, ${application}`, async (t) => {
     startProgram(t, hasListener)
     assert.match((await run('atOnce', 1)).error ?? '', /didn't await[^]*mail is down/)
+    assert.match((await run('duringRequest', 1)).error ?? '', /didn't await[^]*mail is down/)
     assert.equal((await run('inStep')).result, 1)
     assert.equal((await run('caught', 1)).status, 'completed')
   })

@@ -16,6 +16,7 @@ from .client.usage import Usage
 from .errors import (
     ApiError,
     BadRequest,
+    ConflictingSignal,
     ConnectionFailed,
     DatabaseLocked,
     EncodingError,
@@ -62,6 +63,7 @@ __all__ = [
     "AsyncClient",
     "BadRequest",
     "Client",
+    "ConflictingSignal",
     "ConnectionFailed",
     "Context",
     "DatabaseLocked",

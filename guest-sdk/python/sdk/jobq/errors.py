@@ -102,6 +102,10 @@ class JobFinished(WrongState):
     """The signal was refused because its job has completed or was cancelled."""
 
 
+class ConflictingSignal(WrongState):
+    """The job already has this signal, with another value."""
+
+
 class SignalTooLate(WrongState):
     """The signal was refused because the job's wait for it has timed out."""
 
@@ -154,6 +158,7 @@ _BY_CODE: dict[str, type[ApiError]] = {
     "not_found": NotFound,
     "wrong_state": WrongState,
     "job_finished": JobFinished,
+    "conflicting_signal": ConflictingSignal,
     "signal_timed_out": SignalTooLate,
     "too_many_signals": TooManySignals,
     "ambiguous_signal": WrongState,

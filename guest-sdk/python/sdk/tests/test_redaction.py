@@ -90,8 +90,9 @@ class ReportsTest(unittest.TestCase):
             ctx.enqueue("other")
             return {"key": KEY}
 
-        self.assertEqual(self.run_handler(lambda _: [KEY])["complete"], {"lease": "lease", "withheld_secret": "KEY"})
-        self.assertEqual(set(self.run_handler(handler)["complete"]), {"lease", "withheld_secret", "enqueue"})
+        withheld = {"lease": "lease", "withheld": "it contains the secret KEY"}
+        self.assertEqual(self.run_handler(lambda _: [KEY])["complete"], withheld)
+        self.assertEqual(set(self.run_handler(handler)["complete"]), {"lease", "withheld", "enqueue"})
 
     def test_another_result_is_never_rewritten(self) -> None:
         result = [KEY.lower(), "s3cret"]

@@ -1,6 +1,6 @@
 //! `jobq cancel`: stop unfinished jobs.
 
-use jobq_daemon::api::jobs::change::CANCEL;
+use jobq_daemon::api::jobs::operations::CANCEL;
 use jobq_daemon::api::jobs::selection::SelectionBody;
 
 use super::many::Selector;

@@ -1,6 +1,6 @@
 //! `jobq delete`: delete jobs with their attempts and logs, whatever their age.
 
-use jobq_daemon::api::jobs::change::DELETE;
+use jobq_daemon::api::jobs::operations::DELETE;
 use jobq_daemon::api::jobs::selection::SelectionBody;
 
 use super::many::Selector;

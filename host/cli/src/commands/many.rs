@@ -2,9 +2,10 @@
 //! request per batch.
 
 use jobq_daemon::api::format::enums::JobStatus;
-use jobq_daemon::api::jobs::change::{BATCH, OperationWords};
+use jobq_daemon::api::jobs::change::BATCH;
 use jobq_daemon::api::jobs::counts::{Batch, ChangedJobs, DryRun, LeftJobs};
 use jobq_daemon::api::jobs::filter::JobFilter;
+use jobq_daemon::api::jobs::operations::OperationWords;
 use jobq_daemon::api::jobs::selection::{ChangedEach, Counted, JobResult, SelectionBody};
 use jobq_queue::{Id, Selected, Status};
 use serde::Serialize;

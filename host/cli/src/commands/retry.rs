@@ -1,6 +1,6 @@
 //! `jobq retry`: run failed, dead or cancelled jobs again, now.
 
-use jobq_daemon::api::jobs::change::RETRY;
+use jobq_daemon::api::jobs::operations::RETRY;
 use jobq_daemon::api::jobs::selection::SelectionBody;
 
 use super::many::Selector;

@@ -12,11 +12,10 @@ use crate::print::output::{self, Format, cell, print_stderr};
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
 The signal is stored with the job, so you can send it before the handler starts
-waiting. The first signal with a given name wins: sending it again changes
-nothing and exits with 0.
+waiting. Sending it again with the same value changes nothing and exits with 0.
 
-Exits with 3 if the job doesn't exist. Exits with 4 if the job has finished, its
-wait has timed out, or it has too many signals.
+Exits with 3 if the job doesn't exist. Exits with 4 if the job has finished, has
+the signal with another value or has too many signals, or its wait has timed out.
 
 Examples:
   jobq signal 0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10 approved '{\"by\": \"finance\"}'

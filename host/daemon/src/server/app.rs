@@ -23,7 +23,7 @@ use super::repeats::Repeats;
 use super::request::access::Client;
 use crate::api::addition::Addition;
 use crate::api::jobs::authorize::owners;
-use crate::api::jobs::change::Queue;
+use crate::api::jobs::change_one::Queue;
 use crate::api::jobs::dead_groups::DeadGroups;
 use crate::api::status::count;
 

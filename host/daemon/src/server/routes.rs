@@ -18,8 +18,8 @@ use jobq_config::Role;
 use super::app::App;
 use super::handlers::{
     changes, daemons, dashboard, dead, deployments, enqueue, events, health, history, jobs, logs, metrics, plugins,
-    releases, reloads, schedules, session, signals, status, steps, tenants, types, usage, watch, work, work_batch,
-    work_history, work_steps, work_waits, workers,
+    releases, reloads, schedules, session, signals, status, steps, tenants, types, usage, watch, work_batch,
+    work_claims, work_history, work_reports, work_steps, work_updates, work_waits, workers,
 };
 use super::limits::capacity::Lane;
 use super::operation::signature::Signature;
@@ -437,7 +437,7 @@ fn working(routes: Routes) -> Routes {
                 it.details(details::CLAIM)
                     .scoped()
                     .lane(|_| Lane::Claim)
-                    .max_body(|_| work::MAX_CLAIM_BYTES)
+                    .max_body(|_| work_claims::MAX_CLAIM_BYTES)
                     .for_role(Role::Work)
                     .query(
                         "wait",
@@ -445,25 +445,25 @@ fn working(routes: Routes) -> Routes {
                          wait.",
                     )
             },
-            work::claim,
+            work_claims::claim,
         )
         .post(
             "/v1/work/renew",
             "Renew leases and find out which have ended",
             |it| it.scoped().lane(|_| Lane::Renewal).for_role(Role::Work),
-            work::renew,
+            work_updates::renew,
         )
         .post(
             "/v1/work/log",
             "Append lines to an attempt's log",
             |it| it.scoped().for_role(Role::Work).lock_timeout(),
-            work::log,
+            work_updates::log,
         )
         .post(
             "/v1/work/progress",
             "Report an attempt's progress",
             |it| it.scoped().for_role(Role::Work).lock_timeout(),
-            work::progress,
+            work_updates::progress,
         )
         .post(
             "/v1/work/step/begin",
@@ -516,27 +516,27 @@ fn working(routes: Routes) -> Routes {
         .post(
             "/v1/work/complete",
             "Complete an attempt and optionally enqueue follow-up jobs",
-            |it| it.scoped().max_body(work::max_completion).for_role(Role::Work),
-            work::complete,
+            |it| it.scoped().max_body(work_reports::max_completion).for_role(Role::Work),
+            work_reports::complete,
         )
         .post(
             "/v1/work/complete/batch",
             "Complete several attempts, each independently of the others",
-            |it| it.scoped().max_body(work::max_completion).for_role(Role::Work),
+            |it| it.scoped().max_body(work_reports::max_completion).for_role(Role::Work),
             work_batch::complete,
         )
-        .post("/v1/work/fail", "Fail an attempt", |it| it.scoped().for_role(Role::Work), work::fail)
+        .post("/v1/work/fail", "Fail an attempt", |it| it.scoped().for_role(Role::Work), work_reports::fail)
         .post(
             "/v1/work/snooze",
             "Snooze a job without counting the attempt",
             |it| it.scoped().for_role(Role::Work),
-            work::snooze,
+            work_reports::snooze,
         )
         .post(
             "/v1/work/requeue",
             "Hand back a job that the worker's shutdown has interrupted",
             |it| it.details(details::REQUEUE).scoped().for_role(Role::Work),
-            work::requeue,
+            work_reports::requeue,
         )
 }
 

@@ -24,7 +24,10 @@ pub fn is_left_behind(steps: &[StepRecord], step: &StepRecord) -> bool {
 
 /// Returns the turn of the first step or wait that has ended beside the unsettled `step`.
 fn winner(steps: &[StepRecord], step: &StepRecord) -> Option<u32> {
-    let begun_after = step.begun_after.filter(|_| !step.is_settled())?;
+    if step.is_settled() {
+        return None;
+    }
+    let begun_after = step.begun_after?;
     siblings(steps, step).filter_map(|other| other.turn).filter(|turn| *turn > begun_after).min()
 }
 

@@ -108,6 +108,17 @@ pub enum OpenError {
         /// The number of links.
         links: u64,
     },
+    /// The file is mounted without its directory, as into a container. Each container would get its own write-ahead
+    /// log, and lose it when it is removed.
+    #[error(
+        "`{}` is mounted without its directory, and SQLite loses data unless it shares the -wal and -shm files too\n\
+         hint: mount the directory that contains it",
+        .database.display()
+    )]
+    MountedAlone {
+        /// The database.
+        database: PathBuf,
+    },
     /// The path names a directory or a device.
     #[error("`{}` is not a file\nhint: set `queue.database` to the path of the database file", .database.display())]
     NotAFile {

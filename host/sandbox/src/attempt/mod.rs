@@ -4,6 +4,7 @@ pub(crate) mod call;
 mod checkpoint;
 pub(crate) mod debug_info;
 pub(crate) mod halt;
+pub(crate) mod metering;
 pub(crate) mod outcome;
 mod prepare;
 pub(crate) mod profile;

@@ -9,6 +9,7 @@ use wasmtime::Store;
 
 use super::call::Call;
 use super::halt::{Interrupt, until};
+use super::metering::{fuel_used, start_metering};
 use super::outcome::{AttemptReport, EndedAttempt, GuestOutcome, GuestReturn};
 use super::prepare::Prepared;
 use super::state::{Attempt, Host};
@@ -18,7 +19,7 @@ use crate::bindings::jobq::handler::types::JobError;
 use crate::command::Command;
 use crate::engine::Sandbox;
 use crate::grants::Grants;
-use crate::limits::{Limits, Metering};
+use crate::limits::Limits;
 use crate::load::plugin::Plugin;
 use crate::output::Output;
 use crate::output::stdout_file::StdoutFile;
@@ -43,11 +44,6 @@ const TMP_REMOVAL: Duration = Duration::from_millis(500);
 /// it to the runtime for CPU-bound guests. Moving it later could be too late, because a single `memory.fill` or
 /// `memory.copy` can't be interrupted, and takes seconds on gigabytes.
 const LARGE_MEMORY: usize = 256 << 20;
-
-/// A guest gets its fuel in portions of this size. Compiled code keeps the count in a register, and stores it only at
-/// calls and when a portion is used up. This is therefore the most that goes uncounted if a guest is interrupted, or
-/// traps, in a loop without calls.
-const FUEL_PORTION: u64 = 10_000_000;
 
 const WARM_HINT: &str = "\nhint: the instance was reused, so it also held, and had to collect, what earlier jobs had left; \
                          a retry gets a fresh one";
@@ -75,7 +71,7 @@ impl Sandbox {
         };
         let key = Key::of(plugin, &call, limits, grants);
         let is_reusable = key.as_ref().is_some_and(|key| self.instances.allows(key));
-        let wanted = key.as_ref().filter(|_| is_reusable && call.may_start_warm());
+        let wanted = if is_reusable && call.may_start_warm() { key.as_ref() } else { None };
         let (slot, idle) = tokio::select! {
             biased;
             occupied = self.instances.occupy(wanted) => occupied,
@@ -99,15 +95,20 @@ impl Sandbox {
             error.push_str(WARM_HINT);
         }
 
-        if let (Some(key), Some(id)) = (&key, &id) {
+        if let Some(key) = &key
+            && let Some(id) = &id
+        {
             let has_failed = report.outcome.is_retried_failure() || store.data().attempt.steps.has_failed_try();
             let earlier_attempts = usage.as_ref().map_or(0, Usage::attempts);
             self.instances.observe(key, Observed { id, earlier_attempts, has_failed }, &store.data().attempt.output);
         }
 
-        let Some(key) = key.filter(|_| is_reusable) else {
-            discard(store).await;
-            return report;
+        let key = match key {
+            Some(key) if is_reusable => key,
+            _ => {
+                discard(store).await;
+                return report;
+            }
         };
         let usage = usage.unwrap_or_else(|| Usage::new(plugin.minimum_memory() as usize, start));
         let mut instance = Instance { key, store, usage };
@@ -169,10 +170,10 @@ impl Sandbox {
         // The handler's own error says more than a timeout of the work that it has left behind.
         let is_late = result.as_ref().is_err_and(|error| matches!(error.downcast_ref(), Some(Interrupt::Deadline)));
         let mut is_overdue = false;
-        match attempt.returned.take().filter(|_| is_late) {
-            Some(Ok(()) | Err(JobError::Snooze(_))) => is_overdue = true,
-            Some(Err(error)) => result = Ok(GuestReturn::Handler(Err(error))),
-            None => {}
+        match attempt.returned.take() {
+            Some(Ok(()) | Err(JobError::Snooze(_))) if is_late => is_overdue = true,
+            Some(Err(error)) if is_late => result = Ok(GuestReturn::Handler(Err(error))),
+            _ => {}
         }
 
         let duration = start.elapsed();
@@ -266,17 +267,6 @@ async fn wait_for_slot<'a>(plugin: &'a Plugin, handle: &AttemptHandle) -> Option
     }
 }
 
-/// Gives the attempt its fuel and its first time slice.
-pub(crate) fn start_metering(metering: Metering, store: &mut Store<Host>) {
-    if metering == Metering::Fuel {
-        let fuel = store.data().attempt.limits.fuel;
-        // Both calls fail only on an engine that doesn't count fuel, which the condition rules out.
-        _ = store.fuel_async_yield_interval(Some(FUEL_PORTION));
-        _ = store.set_fuel(fuel.unwrap_or(u64::MAX));
-    }
-    store.set_epoch_deadline(1);
-}
-
 fn report(
     plugin: &Plugin,
     command: &Command,
@@ -324,10 +314,6 @@ fn report(
         may_have_acted,
         ..AttemptReport::unmeasured(outcome, duration)
     }
-}
-
-fn fuel_used(store: &Store<Host>, limits: &Limits) -> Option<u64> {
-    Some(limits.fuel?.saturating_sub(store.get_fuel().ok()?))
 }
 
 impl AttemptReport {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Instant, SystemTime};
 
 use wasmtime::Trap;
-use wasmtime::component::{Func, ResourceTableError};
+use wasmtime::component::{Func, ResourceTableError, TypedFunc};
 use wasmtime_wasi::filesystem::WasiFilesystemCtxView;
 use wasmtime_wasi::p1::WasiP1Ctx;
 use wasmtime_wasi::sockets::WasiSocketsCtxView;
@@ -31,14 +31,13 @@ use crate::imports::network::Network;
 use crate::imports::preview1::builtin_dirs::BuiltinDirs;
 use crate::imports::sockets::{SocketGate, Sockets};
 use crate::imports::wasi3::reservation::{Reservation, Reservations};
-use crate::limits::Limits;
 use crate::limits::memory::{HostMemoryExceeded, Memory};
 use crate::limits::stacks::Stacks;
+use crate::limits::{Limits, Metering};
 use crate::output::Output;
 use crate::output::denials::Denials;
 use crate::output::sink::CurrentOutput;
 use crate::reuse::discard::Discard;
-use crate::reuse::exit::ExitHooks;
 use crate::script::source::Source;
 use crate::services::continuation::{Spent, Standing, share};
 use crate::services::follow_ups::FollowUpGate;
@@ -100,6 +99,12 @@ pub(crate) struct CopyLimit {
     pub(crate) has_unknown_imports: bool,
     /// The allocator calls that remain before a synchronous typed export runs.
     pub(crate) allocations: Option<Allocations>,
+}
+
+/// The function `exit-hooks.run` of an instance.
+pub(crate) struct ExitHooks {
+    pub(crate) run: TypedFunc<(), (Result<(), String>,)>,
+    pub(crate) metering: Metering,
 }
 
 impl CopyLimit {
@@ -260,7 +265,7 @@ impl Host {
     /// Returns the path of a granted file for which the guest may hold unwritten bytes. The engine of a script writes
     /// those itself before its attempt ends.
     pub(super) fn buffered_file(&self) -> Option<&str> {
-        self.files.written_file().filter(|_| !self.attempt.is_script)
+        if self.attempt.is_script { None } else { self.files.written_file() }
     }
 
     /// Drops the caller's services, which an idle instance would otherwise keep alive.

@@ -4,22 +4,14 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use wasmtime::component::TypedFunc;
-
 use super::instance::Instance;
 use crate::attempt::halt::until;
-use crate::attempt::run::start_metering;
+use crate::attempt::metering::start_metering;
+use crate::attempt::state::ExitHooks;
 use crate::attempt_handle::AttemptHandle;
-use crate::limits::Metering;
 
 /// The longest that exit hooks may take, because another type's attempt may be waiting for their slot.
 const MAX_TIME: Duration = Duration::from_secs(5);
-
-/// The function `exit-hooks.run` of an instance.
-pub(crate) struct ExitHooks {
-    pub(crate) run: TypedFunc<(), (Result<(), String>,)>,
-    pub(crate) metering: Metering,
-}
 
 impl Instance {
     pub(super) fn has_exit_hooks(&self) -> bool {

@@ -12,11 +12,11 @@ use super::language::Language;
 use super::snapshot::Snapshot;
 use super::source::Source;
 use super::variables::Variables;
+use crate::attempt::state::ExitHooks;
 use crate::attempt::state::Host;
 use crate::bindings::{ReusableJobHandler, ReusableJobHandlerIndices};
 use crate::grants::Grants;
 use crate::limits::Metering;
-use crate::reuse::exit::ExitHooks;
 
 /// An engine that is linked for attempts. Cheap to clone.
 #[derive(Clone)]

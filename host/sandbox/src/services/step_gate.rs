@@ -161,7 +161,9 @@ impl StepGate {
         }
 
         let mut state = self.steps.begin(step.name, step.parent).await?;
-        if let (StepState::Open { .. }, Verdict::GiveUp(failure)) = (&state, verdict) {
+        if let Verdict::GiveUp(failure) = verdict
+            && matches!(state, StepState::Open { .. })
+        {
             self.steps.fail(step.name, failure.clone(), StepRetry::Never, None).await?;
             state = StepState::Failed(failure);
         }

@@ -46,3 +46,15 @@ async fn a_lost_position_fails_the_attempt() {
         assert_eq!(written, text, "{actions}");
     }
 }
+
+#[test]
+async fn a_read_after_an_append_is_right_or_fails() {
+    for (actions, right) in
+        [(">AB @6 <9", "AB"), (">AB @2 <2", "cd"), ("<2 >AB <9", "ab|"), ("@2 <2 >A @5 <9", "cd|fA")]
+    {
+        match transfer("extend", actions).await.0 {
+            GuestOutcome::Completed(result) => assert_eq!(result, json!([right]).to_string(), "{actions}"),
+            other => assert!(format!("{other:?}").contains("open the file twice"), "{actions}: {other:?}"),
+        }
+    }
+}

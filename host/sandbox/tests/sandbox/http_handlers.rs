@@ -69,7 +69,7 @@ async fn a_job_completes_only_with_a_whole_response() {
     }
     assert_matches!(run(json!({ "then": "panic" })).await, GuestOutcome::Trapped(_));
     let too_large = run(json!({ "body": "12345678", "times": 200_000 })).await;
-    assert_matches!(&too_large, GuestOutcome::Fatal(message) if message.contains("`max_result`"));
+    assert_matches!(&too_large, GuestOutcome::Withheld(message) if message.contains("`max_result`"));
 }
 
 #[test]

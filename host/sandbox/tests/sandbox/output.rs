@@ -94,12 +94,12 @@ async fn a_million_empty_lines_do_not_fill_the_host() {
 }
 
 #[test]
-async fn a_result_over_the_limit_is_fatal() {
+async fn a_result_over_the_limit_is_withheld() {
     let mut run = Run::guest("big_result", r#"{"bytes":100001}"#);
     run.limits.max_result = 100_000;
     let (report, _) = run.beside_a_neighbour().await;
-    let GuestOutcome::Fatal(message) = &report.outcome else { panic!("{report:?}") };
-    assert_eq!(message, "the result is 100001 bytes, more than `max_result` allows (97.7 KiB)");
+    let GuestOutcome::Withheld(message) = &report.outcome else { panic!("{report:?}") };
+    assert!(message.contains("100001 bytes, more than `max_result` allows (97.7 KiB)"), "{message}");
 }
 
 #[test]

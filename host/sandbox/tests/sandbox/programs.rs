@@ -97,7 +97,7 @@ async fn a_panic_ends_a_program_with_its_message() {
 }
 
 #[test]
-async fn a_result_over_the_limit_is_fatal() {
+async fn a_result_over_the_limit_is_withheld() {
     for (written, fits) in [(1000, true), (1001, false), (50_000, false)] {
         let mut run = Run::guest("program", &json!({"stdout": "x".repeat(written)}).to_string());
         run.limits.max_result = 1000;
@@ -106,10 +106,10 @@ async fn a_result_over_the_limit_is_fatal() {
             assert_eq!(report.outcome, GuestOutcome::Completed("x".repeat(written)));
         } else {
             let message = format!(
-                "the result is {written} bytes, more than `max_result` allows (1000 B); raise it, or set \
-                 `stdout` in jobq.toml to write the output to a file"
+                "the result is withheld, because it has {written} bytes, more than `max_result` allows (1000 B); \
+                 raise that, or set `stdout` in jobq.toml to write the output to a file"
             );
-            assert_eq!(report.outcome, GuestOutcome::Fatal(message));
+            assert_eq!(report.outcome, GuestOutcome::Withheld(message));
         }
     }
     let mut run = Run::guest("program", &json!({"stdout": format!("{}\n", "x".repeat(1000))}).to_string());

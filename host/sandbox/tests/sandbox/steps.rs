@@ -87,8 +87,8 @@ async fn a_patch_applies_only_to_jobs_that_have_not_gone_past_it() {
         let operations = json!([patched("early"), begin("a"), patched("early"), patched("late"), begin("b")]);
         assert_eq!(results(job, operations).await[..4], ["false", "1", "false", "true"]);
     }
-    // The call can be removed once no job needs the old branch.
-    results(job, json!([begin("a"), begin("b")])).await;
+    let older_code = attempt(job, json!([begin("a"), begin("b")])).await;
+    assert_matches!(older_code, GuestOutcome::Diverged(error) if error.contains("`retirePatch`"));
 }
 
 #[test]
@@ -181,9 +181,8 @@ async fn a_sleep_that_an_older_sdk_began_ends_at_its_stored_time() {
 }
 
 #[test]
-async fn a_handler_that_has_returned_completes_at_its_time_limit() {
+async fn a_handler_that_has_returned_times_out_with_the_work_that_it_has_left() {
     let job = &mut job().timeout(Duration::from_secs(1));
     let operations = json!([{ "op": "returned", "result": "7" }, { "op": "sleep", "ms": 3_600_000 }]);
-    assert_eq!(attempt(job, operations).await, GuestOutcome::Completed("7".to_owned()));
-    assert_eq!(job.handle.take_lines()[0].level, Some("warn"));
+    assert_matches!(attempt(job, operations).await, GuestOutcome::TimedOut(error) if error.contains("has ended, but"));
 }

@@ -347,3 +347,21 @@ async fn a_peer_that_never_reads_costs_only_the_time_of_the_attempt() {
     let (report, _) = run.timeout(Duration::from_secs(1)).beside_a_neighbour().await;
     assert!(matches!(report.outcome, GuestOutcome::TimedOut(_)), "{report:?}");
 }
+
+#[test]
+async fn the_last_bytes_reach_a_slow_peer_after_the_guest_has_closed() {
+    let (sender, mut received) = tokio::sync::mpsc::unbounded_channel();
+    let server = Server::doing(move |mut stream, _| {
+        let sender = sender.clone();
+        async move {
+            // Nothing shows that the guest has filled the buffers, so the peer is merely slow.
+            tokio::time::sleep(Duration::from_millis(500)).await;
+            sender.send(tokio::io::copy(&mut stream, &mut tokio::io::sink()).await.unwrap()).unwrap();
+        }
+    })
+    .await;
+    let to = server.address.to_string();
+    let operations = json!([{ "op": "connect", "to": to }, { "op": "stuff" }, { "op": "close" }]);
+    let written = results(&operating(&operations, &[&to])).await.remove(1);
+    assert_eq!(received.recv().await.unwrap().to_string(), written);
+}

@@ -132,16 +132,13 @@ async fn an_attempt_lasts_until_its_tasks_end() {
 }
 
 #[test]
-async fn what_a_handler_has_returned_counts_if_a_task_outlasts_its_time() {
+async fn a_task_that_outlasts_the_time_limit_undoes_a_result_but_not_an_error() {
     let endless = json!({"op": "spawn", "ops": [{"op": "sleep", "ms": HOUR_MS}]});
-    for (operations, expected) in [
-        (json!([endless]), GuestOutcome::Completed(r#"["ok"]"#.into())),
-        (json!([endless, {"op": "fatal", "text": "no"}]), GuestOutcome::Fatal("no".into())),
-    ] {
-        let run = performing(operations).timeout(Duration::from_secs(2));
-        assert_eq!(run.alone().await.outcome, expected);
-        assert!(log(&run).contains("still running at the time limit"));
-    }
+    let run = |operations| performing(operations).timeout(Duration::from_secs(2));
+    let returned = run(json!([endless])).alone().await.outcome;
+    assert_matches!(returned, GuestOutcome::TimedOut(error) if error.contains("still running at the time limit"));
+    let failed = run(json!([endless, {"op": "fatal", "text": "no"}])).alone().await.outcome;
+    assert_eq!(failed, GuestOutcome::Fatal("no".into()));
 }
 
 #[test]
@@ -311,7 +308,7 @@ async fn files_outside_the_grants_are_denied_and_logged() {
     let dir = tempfile::tempdir().unwrap();
     let operations = json!([on_file("write", "/data/a"), on_file("read", "/data/../a"), on_file("write", "/etc/a")]);
     let run = in_dir(dir.path(), false, performing(operations));
-    assert_eq!(results(&run).await, ["error: NotPermitted", "error: NotPermitted", "error: NoEntry"]);
+    assert_eq!(results(&run).await, ["error: NotPermitted", "error: NotPermitted", "error: Access"]);
     let log = log(&run);
     assert!(log.contains("write = true") && log.contains("/etc/a"), "{log}");
 }

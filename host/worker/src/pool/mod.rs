@@ -263,7 +263,7 @@ async fn end_attempts(state: Arc<PoolState>, dispatcher: TaskTracker, mut machin
 
     let left = state.attempts.unfinished();
     if left > 0 {
-        tracing::warn!("outcomes that could not be stored: {left}; these jobs will run again");
+        tracing::warn!("outcomes that could not be stored: {left}; these attempts will count as lost");
     }
 }
 

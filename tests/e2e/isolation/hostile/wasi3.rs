@@ -35,7 +35,7 @@ attacks! {
         "(call $preopens.get-directories [0]) (local.set $a [*0x100c])",
         "(call $descriptor.unlink-file-at [a] (call $name) [0])",
     )));
-    huge_result: ends(["failed:", "`max_result`"], &async_handler(
+    huge_result: ends(["completed:", "`max_result`"], &async_handler(
         "",
         "(call $task.return [0] [0x100000] [0x800000L] [0] [0L]) (return [0])",
     ));

@@ -10,6 +10,7 @@ mod packages;
 mod sqlite;
 mod support;
 mod top_level;
+mod unfinished;
 mod workflows;
 
 pub(super) use self::support::compile_engine;

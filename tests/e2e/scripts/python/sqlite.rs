@@ -106,3 +106,22 @@ fn connections_share_a_database_in_tmp() {
     "#;
     assert_eq!(project("").python(&handler(statements)).result(), json!([[7]]));
 }
+
+#[test]
+fn jobs_take_turns_with_a_database() {
+    let project = project(DATA);
+    let database = application_database(&project);
+    let statements = r#"
+        import sqlite3, time
+        db = sqlite3.connect("file:/data/app.db?nolock=1", uri=True, isolation_level=None)
+        db.execute("begin immediate")
+        [[x]] = db.execute("select x from t")
+        time.sleep(0.1)
+        db.execute("update t set x = ?", [x + 1])
+        db.execute("commit")
+    "#;
+    project.script("a.py", &handler(statements));
+    project.enqueue_copies("a", "{}", 4);
+    assert_eq!(project.jobq(&["run", "--drain"]).code, 0);
+    assert_eq!(database.query_row("SELECT x FROM t", [], |row| row.get(0)), Ok(5));
+}

@@ -62,3 +62,21 @@ fn idle_instances_count_against_the_slots_and_make_way() {
         assert_eq!(in_group(&group.to_string()), 1);
     }
 }
+
+#[test]
+fn a_version_that_only_works_fresh_stops_being_reused() {
+    let project = crate::scripts::support::project(
+        "[jobs.a]\nreuse = true\nmax_attempts = 2\nbackoff = { base = '0s', max = '0s' }",
+    );
+    let source = "let isClosed = false
+        export function handle() {
+          if (isClosed) throw new Error('Cannot use a pool after calling end on the pool')
+          isClosed = true
+        }";
+    project.script("a.js", source);
+    let daemon = project.daemon();
+    let attempts =
+        [(); 6].map(|()| project.await_status(&project.enqueue("a", "{}", &[]), "completed")["attempts"].clone());
+    assert_eq!(attempts, [1, 2, 2, 1, 1, 1]);
+    assert!(daemon.log().contains("are no longer reused"), "{}", daemon.log());
+}

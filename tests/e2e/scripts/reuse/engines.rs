@@ -99,7 +99,9 @@ fn an_earlier_job_never_fails_a_later_one(served: &Served) {
     served.act("nothing").fresh_value();
     served.act("exit_in_own_task").assert_warm_failure("failed", "exit");
 
+    // Two instances in a row that fail in their second job would end reuse.
     served.act("nothing").fresh_value();
+    served.act("nothing").warm_value();
     served.act("fail_in_own_timer").assert_warm_failure("failed", "boom");
 }
 
@@ -111,6 +113,8 @@ fn an_error_in_the_callback_of_a_kept_connection_or_timer_fails_the_job_that_use
     served.act_with("fail_in_answer", json!({ "port": echo.port })).assert_warm_failure("failed", "boom");
 
     served.act_with("debounce", json!({ "fails": false })).fresh_value();
+    // Two instances in a row that fail in their second job would end reuse.
+    served.act("nothing").warm_value();
     served.act_with("debounce", json!({ "fails": true })).assert_warm_failure("failed", "boom");
 
     served.act_with("echo", json!({ "port": echo.port, "bytes": 1 })).fresh_value();

@@ -28,7 +28,7 @@ class Moves(unittest.TestCase):
             job = client.get(id)
             self.assertFalse(job.has_ended, job)
             steps = client.request("GET", f"/v1/jobs/{id}/steps")["steps"]
-            return job.status == "pending" and any(step["name"] == "go" for step in steps)
+            return job.status == "pending" and any(step["name"] == "tell" for step in steps)
 
         wait("the signal to be awaited", waits_for_go)
         app.move_to(end)

@@ -73,7 +73,7 @@ class PythonReplay(Scenario):
         for id, branch in ((early, "old"), (late, "new")):
             self.assertEqual((self.outcomes(id), self.runs(id)), (["snoozed", "completed"], {branch: 1}))
 
-    def test_a_replay_takes_one_request_per_step_and_gets_each_value_once(self) -> None:
+    def test_a_replay_takes_one_request_and_gets_each_value_once(self) -> None:
         count = 40
         size = 10_000
         responses: list[bytes] = []
@@ -89,8 +89,8 @@ class PythonReplay(Scenario):
         self.proxy.always("/v1/work/step/.*", record)
         self.daemon.client.send_signal(id, "go")
         self.result(id)
-        # The other two are for the history and the wait.
-        self.assertLessEqual(len(responses), count + 2)
+        # One is for the history, and one for the wait.
+        self.assertLessEqual(len(responses), 2)
         self.assertLess(sum(map(len, responses)), count * size * 1.1)
 
 

@@ -79,13 +79,15 @@ class PythonReports(Scenario):
                 self.assertEqual((self.ended(id)["status"], len(self.notes("ran", id))), ("dead", 1))
         self.assertEqual(self.outcomes(self.add()), ["completed"])
 
-    def test_a_result_that_a_proxy_refuses_makes_the_job_dead(self) -> None:
+    def test_a_result_that_a_proxy_refuses_is_withheld(self) -> None:
         self.start_worker(concurrency=1)
-        for fault in (faults.early(413), faults.cut_mid_upload):
-            self.proxy.always(COMPLETE, fault)
+        # A worker gives up on a large body after five uploads have been cut off.
+        for fault, times in ((faults.early(413), 1), (faults.cut_mid_upload, 5)):
+            for _ in range(times):
+                self.proxy.once(COMPLETE, fault)
             job = self.ended(self.add(value({"$text": 2_000_000})))
-            self.assertEqual((job["status"], job["attempts"]), ("dead", 1))
-            self.assertIn("the result was refused", job["error"])
+            self.assertEqual((job["status"], job["attempts"], job["result"]), ("completed", 1, None))
+            self.assertIn("the result is withheld, because it is too large to send", job["error"])
 
     def test_follow_ups_wait_for_room_in_the_queue(self) -> None:
         full = faults.early(429, b'{"code": "too_many_requests", "detail": "the queue has no room"}')

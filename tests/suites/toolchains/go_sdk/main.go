@@ -20,6 +20,7 @@ var starts, jobs int
 
 func main() {
 	starts++
+	jobq.HandleType("ask", ask)
 	jobq.HandleType("count", count)
 	jobq.HandleType("trace", func(*jobq.Context, any) (string, error) { return os.Getenv("TRACEPARENT"), nil })
 	jobq.HandleType("stale", useStaleContext)
@@ -75,11 +76,56 @@ func leave(ctx *jobq.Context, state string) (any, error) {
 		}()
 	case "sleeping":
 		go func() { time.Sleep(time.Hour) }()
+	case "napping":
+		go func() {
+			time.Sleep(200 * time.Millisecond)
+			finish()
+		}()
+	case "selecting":
+		go func() {
+			select {
+			case <-time.After(200 * time.Millisecond):
+				finish()
+			case <-ctx.Done():
+			}
+		}()
+	case "scheduled":
+		time.AfterFunc(200*time.Millisecond, finish)
+	case "suspending":
+		_, _ = jobq.Step(ctx, "track", func() (bool, error) { return time.AfterFunc(200*time.Millisecond, finish) != nil, nil })
+		return nil, ctx.Sleep("nap", time.Hour)
+	case "ticking":
+		go func() {
+			<-time.Tick(1500 * time.Millisecond)
+			finish()
+		}()
+	case "stepping":
+		go func() { _, _ = jobq.Step(ctx, "late", func() (int, error) { return 1, nil }) }()
 	case "waiting":
 		go func() { _, _ = jobq.WaitForSignal[any](ctx, "never", 0) }()
 	case "pool":
 		sql.OpenDB(struct{ driver.Connector }{})
 	}
+	return nil, nil
+}
+
+func finish() { slog.Info("finished") }
+
+// ask returns while a goroutine is waiting for a reply.
+func ask(_ *jobq.Context, address string) (any, error) {
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	replies := bufio.NewScanner(conn)
+	replies.Scan()
+	go func() {
+		for range 20 {
+			_, _ = fmt.Fprintln(conn, "question")
+			replies.Scan()
+		}
+		finish()
+	}()
 	return nil, nil
 }
 

@@ -70,7 +70,10 @@ impl Table {
 
     /// Returns the job that `id` is an alias of.
     pub fn alias(&self, id: &Id) -> Option<Id> {
-        let holder = self.aliases.get(id).filter(|_| self.find(id).is_none())?;
+        if self.find(id).is_some() {
+            return None;
+        }
+        let holder = self.aliases.get(id)?;
         self.rows.get(holder).map(|row| row.job.id.clone())
     }
 

@@ -11,6 +11,7 @@ const BY_CODE = {
   not_found: errors.NotFound,
   wrong_state: errors.WrongState,
   job_finished: errors.JobFinished,
+  conflicting_signal: errors.ConflictingSignal,
   signal_timed_out: errors.SignalTooLate,
   too_many_signals: errors.TooManySignals,
   ambiguous_signal: errors.WrongState,

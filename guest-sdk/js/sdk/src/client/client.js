@@ -200,9 +200,9 @@ export class Client {
    */
   /**
    * Sends a job a signal through the daemon or, with `connection`, as part of that open transaction. The signal is
-   * stored until the handler calls `waitForSignal`. A second signal with the same name changes nothing.
+   * stored until the handler calls `waitForSignal`. Sending the same signal again changes nothing.
    *
-   * Throws `NotFound`, `JobFinished`, `SignalTooLate` or `TooManySignals` if the signal is rejected.
+   * Throws `NotFound`, `JobFinished`, `ConflictingSignal`, `SignalTooLate` or `TooManySignals` if it is rejected.
    * @overload
    * @param {SignalTarget} job its id, or its type and unique key
    * @param {string} name 1 to 128 bytes

@@ -14,7 +14,7 @@ import { refusal } from './refusals.js'
  * @typedef {object} SentSignal
  * @property {string} id the job's id
  * @property {string} name
- * @property {boolean} duplicate whether the job already had a signal of this name; if so, it keeps the earlier value
+ * @property {boolean} duplicate whether the job already had this signal, with the same value
  */
 
 const MAX_NAME_BYTES = 128

@@ -16,7 +16,7 @@ export class FakeEvents {
 
   constructor({ signals, timeOut = [], jobs, parents }, previous) {
     const earlier = previous ?? this
-    // The first signal of a name wins.
+    // As on the host, a later signal can't replace an earlier one.
     this.#signals = { ...signals, ...earlier.#signals }
     this.#timedOut = [...timeOut, ...earlier.#timedOut]
     this.#outcomes = { ...earlier.#outcomes, ...jobs }

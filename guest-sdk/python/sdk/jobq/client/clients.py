@@ -103,9 +103,9 @@ class Client(BaseClient):
         """Sends a signal to a job. The signal is stored until the handler calls `wait_for_signal`.
 
         `job` is an id or a `JobKey`. `name` is 1 to 128 bytes, and `value` is up to 256 KiB of JSON. If the job already
-        has a signal of this name, nothing changes. With `connection`, the signal is part of its current transaction.
+        has this signal and value, nothing changes. With `connection`, the signal is part of its current transaction.
 
-        Raises `NotFound`, `JobFinished`, `SignalTooLate` or `TooManySignals` if the signal is rejected.
+        Raises `NotFound`, `JobFinished`, `ConflictingSignal`, `SignalTooLate` or `TooManySignals` if it is rejected.
         """
         return self._deliver(NewSignal(job, name, value), connection)
 

@@ -28,7 +28,7 @@ class SentSignal:
     """The id of the job."""
     name: str
     duplicate: bool
-    """Whether the job already had a signal of this name. If so, it keeps the earlier value."""
+    """Whether the job already had this signal, with the same value."""
 
 
 class NewSignal:

@@ -4,10 +4,11 @@ use jobq_queue::{Filter, Selected};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::change::{BATCH, OperationWords, words};
+use super::change::BATCH;
 use super::counts::{ChangedJobs, DryRun, LeftJobs};
 use super::filter::JobFilter;
 use super::job_set::JobSet;
+use super::operations::{OperationWords, words};
 use crate::api::Failure;
 use crate::api::format::enums::JobStatus;
 

@@ -16,12 +16,14 @@ use serde_json::value::RawValue;
 use crate::api::RequestError;
 use crate::api::addition::Addition;
 use crate::api::format::enums::JobStatus;
-use crate::api::jobs::change::{self, CANCEL, Change, ChangedJob, DELETE, RETRY};
+use crate::api::jobs::change::Change;
+use crate::api::jobs::change_one::{self, ChangedJob};
 use crate::api::jobs::counts::{Batch, LeftJobs};
 use crate::api::jobs::edit::EditFields;
 use crate::api::jobs::job::Job;
 use crate::api::jobs::lookup::no_such_job;
 use crate::api::jobs::new_job::deserialize_some;
+use crate::api::jobs::operations::{CANCEL, DELETE, RETRY};
 use crate::api::jobs::recovery;
 use crate::api::jobs::selection::{Changed, ChangedEach, Counted, JobResult, SelectionBody};
 use crate::server::app::App;
@@ -97,7 +99,7 @@ pub(crate) async fn delete(
     let required = parameters.word("status", &states)?;
     parameters.end()?;
     let id = View::new(&app, &client).resolve(&id).await?;
-    change::delete(&app.queue(author.to_change()), &id, required).await?;
+    change_one::delete(&app.queue(author.to_change()), &id, required).await?;
     app.store.erase_deleted().await;
     app.dead.forget();
     Ok(NoContent)
@@ -119,7 +121,7 @@ pub(crate) async fn retry(
     let bytes = payload.as_ref().map_or(0, |payload| payload.as_str().len());
     let context = author.to_add(&app, &client, &Addition::to_job(&*app.reads, &id, bytes).await?).await?;
     let _room = readmit_one(&app, &client, &id).await?;
-    let was = change::retry(&app.queue(context), &id, steps.clone(), payload, client.may_read()).await?;
+    let was = change_one::retry(&app.queue(context), &id, steps.clone(), payload, client.may_read()).await?;
     app.dead.forget();
     let note = recovery::note(&*app.reads, &id, &steps, client.may_read(), client.may_read_all()).await?;
     Ok(Json(ChangedJob { note, ..ChangedJob::new(&id, was, RETRY.now) }))
@@ -144,7 +146,7 @@ pub(crate) async fn cancel(
 ) -> Result<Json<ChangedJob>, Problem> {
     let cascade = cascade(&client, options.children)?;
     let id = View::new(&app, &client).resolve(&id).await?;
-    let was = change::cancel(&app.queue(author.to_change()), &id, cascade).await?;
+    let was = change_one::cancel(&app.queue(author.to_change()), &id, cascade).await?;
     app.dead.forget();
     Ok(Json(ChangedJob::new(&id, was, CANCEL.now)))
 }

@@ -120,7 +120,8 @@ pub(super) async fn require_handler(app: &App, spec: &ScheduleSpec) -> Result<()
 
 /// Fails if the schedule's type has a typed export that its payload doesn't fit.
 async fn require_fit(app: &App, client: &Client, spec: &ScheduleSpec) -> Result<(), Problem> {
-    let (Some(host), Ok(job_type)) = (&app.host, JobType::parse(&spec.job_type)) else { return Ok(()) };
+    let Some(host) = &app.host else { return Ok(()) };
+    let Ok(job_type) = JobType::parse(&spec.job_type) else { return Ok(()) };
     let plugin = match host.plugins.current(&spec.job_type) {
         Some(version) => Some(version.plugin().clone()),
         None => app.deployer(client).deployed_component(&job_type).await?,

@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use jobq_queue::{InvalidSignal, JobType, Key, Recipient, Signal};
 
-use super::work::json_text;
+use super::work_reports::json_text;
 use crate::api::addition::Addition;
 use crate::api::jobs::new_job::usage;
 use crate::api::jobs::signal::{self, NewSignal, SentSignal};

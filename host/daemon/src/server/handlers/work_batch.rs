@@ -9,8 +9,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use super::work::{json_text, to_response};
 use super::work_lease::WorkLease;
+use super::work_reports::{json_text, to_response};
 use crate::api::jobs::new_job::deserialize_some;
 use crate::server::app::App;
 use crate::server::problem::Problem;

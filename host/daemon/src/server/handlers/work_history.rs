@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use jobq_queue::model::page_size::fitting;
-use jobq_queue::{Id, StepRecord, Store, StoreError, StoredStep, WaitKind};
+use jobq_queue::{Id, StepRecord, Store, StoreError, StoredStep};
 use jobq_sandbox::{StepState, WaitOutcome};
 use jobq_worker::step_outcome;
 use schemars::JsonSchema;
@@ -59,7 +59,10 @@ pub(crate) struct WorkOutcome {
 impl WorkOutcome {
     fn new(step: StoredStep) -> Option<Self> {
         let is_wait = step.record.is_wait();
-        let kind = step.record.wait.filter(|_| is_wait).map_or("step", WaitKind::as_str);
+        let kind = match step.record.wait {
+            Some(wait) if is_wait => wait.as_str(),
+            _ => "step",
+        };
         let empty = Self { name: step.record.name.clone(), kind, value: None, failure: None, jobs: Vec::new() };
         match step_outcome(step)? {
             StepState::Finished(value) if is_wait => match WaitOutcome::parse(&value)? {

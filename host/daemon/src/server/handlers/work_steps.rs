@@ -13,8 +13,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use super::work::{follow_ups, json_text, lease_lost, max_follow_ups, step_refused, to_response};
 use super::work_lease::WorkLease;
+use super::work_reports::{follow_ups, json_text, lease_lost, max_follow_ups, step_refused, to_response};
 use crate::api::jobs::new_job::{JobFields, deserialize_some};
 use crate::server::app::App;
 use crate::server::problem::Problem;

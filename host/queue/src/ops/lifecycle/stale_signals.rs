@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{changes, steps};
+use super::{changes, steps, unread_signals};
 use crate::model::manual_change::dropped_signals_detail;
 use crate::policy::rerun;
 use crate::sql::{Result, Row, Sql, Tx, sql};
@@ -13,8 +13,6 @@ const SIGNALLED: Sql = sql!(
     SELECT seq, payload FROM "jobs" AS job
     WHERE seq = ANY ($1) AND EXISTS (SELECT 1 FROM "jobs__signals" WHERE seq = job.seq {postgres: OFFSET 0})"#
 );
-
-const NAMES: Sql = sql!(r#"SELECT name FROM "jobs__signals" WHERE seq = $1"#);
 
 const DELETE: Sql = sql!(r#"DELETE FROM "jobs__signals" WHERE seq = $1 RETURNING name"#);
 
@@ -37,12 +35,8 @@ pub(super) async fn would_outdate(tx: &dyn Tx, job: JobRef, payload: Option<&Pay
 
 /// Returns the first signal that a replay of `job` would hand to its handler, once `dropped` have been deleted.
 pub(super) async fn first_replayed(tx: &dyn Tx, job: JobRef, id: &Id, dropped: &DropSteps) -> Result<Option<String>> {
-    let signals = names(tx, job).await?;
+    let signals = unread_signals::names(tx, job).await?;
     Ok(rerun::first_replayed_signal(&steps::of_job(tx, id).await?, &signals, dropped))
-}
-
-pub(super) async fn names(tx: &dyn Tx, job: JobRef) -> Result<Vec<String>> {
-    tx.all(NAMES, &[&job], steps::name).await
 }
 
 /// Deletes the signals of `job`, and lists them among its changes.

@@ -1,6 +1,5 @@
 //! Passes the signals that a job hasn't read to the next job with its unique key.
 
-use super::{stale_signals, steps};
 use crate::JobRef;
 use crate::policy::key::{inherited_signals, inherits_signals};
 use crate::sql::{AnyText, Result, Row, Sql, Tx, column, sql};
@@ -18,12 +17,14 @@ const PAIR: Sql = sql!(
     FROM "jobs" AS holder CROSS JOIN "jobs" AS next WHERE holder.seq = $1 AND next.seq = $2"#
 );
 
+const NAMES: Sql = sql!(r#"SELECT name FROM "jobs__signals" WHERE seq = $1"#);
+
 const MOVE: Sql = sql!(r#"UPDATE "jobs__signals" SET seq = $2 WHERE seq = $1 AND name = ANY ($3)"#);
 
 /// Moves the signals that the finished `holder` hasn't read to `next`, which has just taken over its key, if they apply
 /// to it. The caller must have locked both, and must not have deleted the holder's steps, which show what it has read.
 pub(super) async fn pass(tx: &dyn Tx, holder: JobRef, next: JobRef) -> Result<()> {
-    let unread = tx.all(UNREAD, &[&holder], steps::name).await?;
+    let unread = tx.all(UNREAD, &[&holder], name).await?;
     if unread.is_empty() {
         return Ok(());
     }
@@ -33,6 +34,15 @@ pub(super) async fn pass(tx: &dyn Tx, holder: JobRef, next: JobRef) -> Result<()
     if tx.first(PAIR, &[&holder, &next], inherits).await? != Some(true) {
         return Ok(());
     }
-    let names = inherited_signals(unread, &stale_signals::names(tx, next).await?);
-    tx.execute(MOVE, &[&holder, &next, &column(&names, |name| AnyText(name))]).await.map(drop)
+    let inherited = inherited_signals(unread, &names(tx, next).await?);
+    tx.execute(MOVE, &[&holder, &next, &column(&inherited, |name| AnyText(name))]).await.map(drop)
+}
+
+/// Returns the names of all signals of `job`.
+pub(super) async fn names(tx: &dyn Tx, job: JobRef) -> Result<Vec<String>> {
+    tx.all(NAMES, &[&job], name).await
+}
+
+fn name(row: &dyn Row) -> Result<String> {
+    Ok(row.any_text("name")?.unwrap_or_default())
 }

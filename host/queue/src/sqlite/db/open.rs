@@ -110,6 +110,18 @@ fn prepare_file(database: &Path, mode: OpenMode) -> Result<(), OpenError> {
     })
 }
 
+#[cfg(target_os = "linux")]
+fn is_mount_point(path: &Path) -> bool {
+    use rustix::fs::{AtFlags, CWD, StatxAttributes, StatxFlags, statx};
+    let found = statx(CWD, path, AtFlags::empty(), StatxFlags::empty());
+    found.is_ok_and(|file| file.stx_attributes.contains(StatxAttributes::MOUNT_ROOT))
+}
+
+#[cfg(not(target_os = "linux"))]
+const fn is_mount_point(_: &Path) -> bool {
+    false
+}
+
 /// The length in bytes of the longest path that SQLite opens.
 const MAX_PATH: usize = 512;
 
@@ -122,6 +134,7 @@ fn check_path(database: &Path, mode: OpenMode) -> Result<(), OpenError> {
     match database.metadata() {
         Ok(found) if !found.is_file() => Err(OpenError::NotAFile { database }),
         Ok(found) if found.nlink() > 1 => Err(OpenError::HardLinks { database, links: found.nlink() }),
+        Ok(_) if is_mount_point(&database) => Err(OpenError::MountedAlone { database }),
         Ok(_) => Ok(()),
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
             Err(OpenError::NoAccess { directory: closed_directory(&database) })

@@ -305,7 +305,7 @@ async fn the_upgrade_rewrites_no_table() {
     let (options, admin) = saved_queue("0.4.0").await;
     let versions = "
         SELECT (SELECT sum(xmin::text::bigint) FROM jobs)::bigint + sum(relfilenode::bigint)::bigint FROM pg_class
-        WHERE relnamespace = current_schema()::regnamespace AND relkind = 'r'";
+        WHERE relnamespace = current_schema()::regnamespace AND relkind = 'r' AND relname <> 'jobs__aliases'";
     let before = number(&admin, versions).await;
     open(&options).unwrap();
     assert_eq!(number(&admin, versions).await, before);

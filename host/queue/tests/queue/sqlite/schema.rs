@@ -381,6 +381,7 @@ fn every_table_is_strict() {
             "jobs",
             "jobs__activity",
             "jobs__after",
+            "jobs__aliases",
             "jobs__attempts",
             "jobs__changed_parents",
             "jobs__changes",

@@ -56,7 +56,7 @@ fn with_attempts(max_attempts: u32) -> NewJob {
 async fn jobs_that_crash_together_keep_their_attempts_and_positions() {
     let queue = Queue::fresh();
     let others = queue.other_jobs().await;
-    let ids = [queue.add(with_attempts(1)).await, queue.add(with_attempts(1)).await];
+    let ids = [queue.add(with_attempts(2)).await, queue.add(with_attempts(2)).await];
     let due = queue.job(&ids[0]).await.scheduled_at;
     die(&queue, &[Death::Crash; 4]).await;
     for id in &ids {

@@ -160,7 +160,7 @@ async fn a_signal_for_an_abandoned_wait_doesnt_cut_a_later_snooze_short() {
 }
 
 #[test]
-async fn a_fresh_retry_restarts_the_timeout_and_keeps_the_signals() {
+async fn a_fresh_retry_restarts_the_timeout_and_deletes_the_signals() {
     let queue = Queue::fresh();
     let job = queue.running().await;
     send(&queue, &job.id, "early", "1").await;
@@ -169,7 +169,7 @@ async fn a_fresh_retry_restarts_the_timeout_and_keeps_the_signals() {
     assert_eq!(send(&queue, &job.id, "go", "1").await, Delivery::TimedOut);
     queue.store.retry(WriteContext::local(), &job.id, DropSteps::All).await.unwrap();
     assert_eq!(send(&queue, &job.id, "go", "1").await, Delivery::Delivered);
-    assert_eq!(send(&queue, &job.id, "early", "2").await, Delivery::Duplicate);
+    assert_eq!(send(&queue, &job.id, "early", "2").await, Delivery::Delivered);
 }
 
 #[test]

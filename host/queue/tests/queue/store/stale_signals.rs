@@ -40,11 +40,15 @@ async fn a_replacement_has_the_signals_only_if_it_has_the_same_payload() {
             let queue = Queue::fresh();
             approved(&queue).await;
             let running = if status == Status::Pending { None } else { queue.claim(1).await.pop() };
-            if let Some(job) = running.as_ref().filter(|_| status == Status::Failed) {
+            if let Some(job) = &running
+                && status == Status::Failed
+            {
                 fail(&queue, job, Next::Retry(HOUR)).await;
             }
             let new = replace(&queue, json).await;
-            if let Some(job) = running.as_ref().filter(|_| status == Status::Running) {
+            if let Some(job) = &running
+                && status == Status::Running
+            {
                 fail(&queue, job, Next::Dead).await;
             }
             assert_eq!(is_approved(&queue, &new).await, is_same, "{status} {json}");

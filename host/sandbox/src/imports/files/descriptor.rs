@@ -137,7 +137,10 @@ impl Files<'_> {
     /// Records a file of `size` bytes that has been opened at `path` in `dir`, and locks it if it may be a database.
     async fn note_granted_file(&mut self, dir: u32, path: &str, fd: &Fd, size: u64, how: OpenFlags) -> FsResult<()> {
         let Descriptor::File(file) = self.inner.table.get(fd)? else { return Ok(()) };
-        let Some(dir) = self.gate.dir(dir).filter(|_| !self.gate.is_in_tmp(dir)) else { return Ok(()) };
+        if self.gate.is_in_tmp(dir) {
+            return Ok(());
+        }
+        let Some(dir) = self.gate.dir(dir) else { return Ok(()) };
         let written = file.open_mode.contains(OpenMode::WRITE).then(|| dir.show(&self.denials.shown(path)));
         let may_be_database = !how.intersects(OpenFlags::TRUNCATE | OpenFlags::EXCLUSIVE);
         let lock = if may_be_database { self.gate.locks.take(file, size, &self.gate.threads).await? } else { None };
@@ -150,7 +153,7 @@ impl Files<'_> {
         self.check_not_virtual(&fd)?;
         let meter = self.gate.meter(fd.rep());
         let is_device = self.gate.is_device(fd.rep());
-        let appending = self.gate.appending(fd.rep()).filter(|_| offset.is_none());
+        let appending = if offset.is_none() { self.gate.appending(fd.rep()) } else { None };
         let _token = appending.map(Appending::append).transpose().map_err(FsError::trap)?;
         let position = self.gate.new_stream(fd.rep(), Direction::Write, offset.map_or(Place::End, Place::Offset));
         let stream = match offset {

@@ -116,9 +116,10 @@ impl Files<'_> {
 
     /// Ends the job if `path` in the directory `dir` is a stand-in. With `or_directory`, also if it may contain one.
     pub(super) async fn refuse_lost_file(&mut self, dir: u32, path: &str, or_directory: bool) -> FsResult<()> {
-        let Some(step) = self.gate.step_files.first_lost.clone().filter(|_| self.gate.is_in_tmp(dir)) else {
+        let Some(step) = self.gate.step_files.first_lost.clone() else { return Ok(()) };
+        if !self.gate.is_in_tmp(dir) {
             return Ok(());
-        };
+        }
         let real = self.real(Resource::new_borrow(dir)).await?;
         let stat = self.inner.stat_at(real, PathFlags::SYMLINK_FOLLOW, path.to_owned());
         let Ok(stat) = self.gate.threads.scope(stat).await else { return Ok(()) };
@@ -148,10 +149,8 @@ fn list(tmp: &Path) -> Listing {
         let entries = fs::read_dir(tmp.join(&dir)).into_iter().flatten().flatten();
         for entry in entries.take(MAX_ENTRIES - listing.len()) {
             let path = dir.join(entry.file_name());
-            let (Ok(metadata), Some(name)) = (entry.metadata(), path.to_str()) else { continue };
-            if name.len() > MAX_PATH {
-                continue;
-            }
+            let Ok(metadata) = entry.metadata() else { continue };
+            let Some(name) = path.to_str().filter(|name| name.len() <= MAX_PATH) else { continue };
             let file = (metadata.len(), metadata.modified().unwrap_or(UNIX_EPOCH));
             listing.insert(name.to_owned(), (!metadata.is_dir()).then_some(file));
             if metadata.is_dir() {

@@ -54,7 +54,8 @@ pub(crate) struct Denials {
 /// What a guest is told about a path outside its grants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ungranted {
-    /// That it doesn't exist. Only a probe is told so, because a handler may take a missing file for work that is done.
+    /// That it doesn't exist. A handler may take that for work that is done, so it is only said of a probe, or of a
+    /// path that no grant could provide.
     Missing,
     /// That it has no permission.
     Denied,
@@ -84,8 +85,10 @@ impl Denials {
     pub(crate) fn deny_path(&mut self, access: Access, path: &str) -> Ungranted {
         let path = guest_path::join("/", &self.shown(path));
         if !probe::is_probe(access, &path, &self.surroundings) {
-            self.add(access, access.describe(&path), Reason::outside_grants(access, &path));
-            return Ungranted::Denied;
+            let reason = Reason::outside_grants(access, &path);
+            let told = if reason.needs_a_directory() { Ungranted::Denied } else { Ungranted::Missing };
+            self.add(access, access.describe(&path), reason);
+            return told;
         }
         if probe::is_python_module(&path) {
             self.python_module.get_or_insert(path);

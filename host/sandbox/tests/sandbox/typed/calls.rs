@@ -60,7 +60,7 @@ async fn max_result_applies_to_the_json() {
     assert_eq!(run.alone().await.outcome, completed("[1000,2000]"));
     run.limits.max_result -= 1;
     let outcome = run.alone().await.outcome;
-    assert_matches!(&outcome, GuestOutcome::Fatal(error) if error.contains("`max_result`"));
+    assert_matches!(&outcome, GuestOutcome::Withheld(error) if error.contains("`max_result`"));
 }
 
 #[test]

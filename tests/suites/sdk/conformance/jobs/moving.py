@@ -20,5 +20,11 @@ def handle(payload, ctx: Context):
     ids = ctx.step("child", lambda: [ctx.enqueue("answers", {"do": "retry"})])
     [child] = ctx.wait_for_jobs("children", ids)
     winner = ctx.wait_for_first(waits.signal("never"), waits.sleep("nap", "10ms")).name
+    # A wait for a signal must begin before a job is enqueued outside steps.
+    ctx.wait_for_first(waits.signal("go"), waits.sleep("at once", 0))
+    follow_up = ctx.enqueue("answers", {"do": "nothing"})
+    told = ctx.step("tell", lambda: follow_up)
     signal = ctx.wait_for_signal("go")
+    if told != follow_up:
+        raise Fatal(f"the follow-up job was {told}, and is {follow_up}")
     return [first, big, is_patched, failure, child.result, winner, signal, ctx.step("last", place)]

@@ -13,6 +13,10 @@ export async function handle(_: unknown, ctx: Context) {
   const ids = await ctx.step('child', () => [ctx.enqueue('answers', { do: 'retry' })])
   const [child] = await ctx.waitForJobs('children', ids)
   const winner = await Promise.race([ctx.waitForSignal('never'), ctx.sleep('nap', '10ms').then(() => 'nap')])
-  const signal = await ctx.waitForSignal('go')
+  const go = ctx.waitForSignal('go').then((signal) => signal)
+  const followUp = ctx.enqueue('answers', { do: 'nothing' })
+  const told = await ctx.step('tell', () => followUp)
+  const signal = await go
+  if (told !== followUp) throw fatal(`the follow-up job was ${told}, and is ${followUp}`)
   return [first, big, isPatched, failure, child.result, winner, signal, await ctx.step('last', place)]
 }

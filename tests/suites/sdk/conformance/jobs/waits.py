@@ -28,6 +28,11 @@ def handle(payload: dict[str, str], ctx: Context):
         case "past":
             ctx.sleep("until", -5)
             return "awake"
+        case "unchecked" | "checked":
+            jobs = ctx.wait_for_jobs("child", ctx.step("enqueue", lambda: [ctx.enqueue("answers", {"do": "fatal"})]))
+            ctx.step("report", lambda: payload["do"] == "checked" and jobs[0].status)
+            ctx.sleep("nap", "200ms")
+            return [job.result for job in jobs]
         case "children":
             jobs = ctx.wait_for_jobs("children", ctx.step("enqueue", enqueue))
             return [[job.status, job.result] for job in jobs]

@@ -26,6 +26,13 @@ export async function handle(payload: { do: string }, ctx: Context) {
     case 'past':
       await ctx.sleep('until', -5000)
       return 'awake'
+    case 'unchecked':
+    case 'checked': {
+      const jobs = await ctx.waitForJobs('child', await ctx.step('enqueue', () => [ctx.enqueue('answers', { do: 'fatal' })]))
+      await ctx.step('report', () => payload.do === 'checked' && jobs[0].status)
+      await ctx.sleep('nap', '200ms')
+      return jobs.map(({ result }) => result)
+    }
     case 'children': {
       const enqueue = () => ['nothing', 'fatal', 'retry'].map((each) => ctx.enqueue('answers', { do: each }))
       const jobs = await ctx.waitForJobs('children', await ctx.step('enqueue', enqueue))

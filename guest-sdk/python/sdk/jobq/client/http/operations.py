@@ -68,7 +68,7 @@ async def _change(transport: Transport, id: str, action: Literal["cancel", "retr
 
 
 async def send_signal(transport: Transport, signal: NewSignal) -> SentSignal:
-    """Retries are safe, because a job keeps only the first signal of a name."""
+    """Retries are safe, because the same signal again is a duplicate."""
     path = f"/v1/signals?{transport.endpoint.lock_timeout_parameter()}"
     return await transport.send_with_retries("POST", path, signal.json, json_as(SentSignal))
 
