@@ -215,7 +215,7 @@ fn an_approval_does_not_outlive_its_payload() {
     project.enqueue("steps", &payload(9000), &["--key", "order", "--replace"]);
     assert_eq!(signals(), 0);
     approve();
-    assert_eq!(project.jobq(&["edit", &id, "--payload", &payload(20)]).code, 0);
+    project.assert_exit(&["edit", &id, "--payload", &payload(20)], 0, "deleted the signal `approved`");
     assert_eq!(signals(), 0);
     approve();
     project.jobq(&["cancel", &id]);

@@ -90,11 +90,14 @@ fn a_schedule_or_a_waiting_job_that_cannot_fit_is_reported_before_it_runs() {
     let schedule = "[schedules.nightly]\ntype = 'negate'\nevery = '24h'\npayload = { number = 1 }";
     let project = TestProject::new(&format!("{SETTINGS}\n{schedule}"));
     project.plugin_bytes("math", &math("i64.add", "negate"));
-    project.assert_exit(&["check"], 5, "every job of the schedule `nightly` would be dead");
+    let check = project.jobq(&["check"]);
+    assert!(check.code == 5 && check.stdout.contains("every job of the schedule `nightly` would be dead"), "{check:?}");
     project.enqueue("add", r#"{"a": 1}"#, &["--in", "1h"]);
-    let daemon = project.daemon();
-    jobq_harness::eventually("the warning", || daemon.log().contains("1 of the waiting jobs of `add`").then_some(()));
-    let set = project.jobq(&["schedule", "set", "hourly", "negate", "{}", "--every", "1h"]);
-    assert!(set.code != 0 && set.stderr.contains("`payload.n`"), "{set:?}");
-    assert_eq!(result(&project, "negate", r#"{"n": 2.0}"#), "-2");
+    let served = crate::server::client::Served::start(project);
+    jobq_harness::eventually("the warning", || {
+        served.daemon.log().contains("1 of the waiting jobs of `add`").then_some(())
+    });
+    let set = served.with_json("PUT", "/v1/schedules/hourly", r#"{"type": "negate", "every": "1h"}"#);
+    assert!(set.status == 400 && set.body.contains("doesn't fit `negate`"), "{set:?}");
+    assert_eq!(result(&served.project, "negate", r#"{"n": 2.0}"#), "-2");
 }

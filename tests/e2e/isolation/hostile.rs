@@ -510,7 +510,7 @@ attacks! {
     )));
     root_renumbered_to_tmp: ends(HARMLESS, &program("", &format!(
         "(call $fd_renumber [4] [5]) {}",
-        returns("(call $path_create_directory [5] ['a'])", 44)
+        returns("(call $path_create_directory [5] ['a'])", 2)
     )));
     parent_of_tmp: ends(HARMLESS, &program("", &returns("(call $path_open [5] [1] ['..'] [2] [2L] [0L] [0] [0])", 63)));
 }

@@ -151,3 +151,32 @@ fn the_id_of_a_follow_up_whose_key_was_taken_names_the_holder() {
     command(&project, &["delete", &holder]);
     assert_eq!(project.count("SELECT count(*) FROM jobs__aliases"), 0);
 }
+
+#[gate_test]
+fn an_edit_and_a_retry_say_what_they_keep() {
+    let project = flow(
+        "await ctx.step('total', () => payload.amount)
+        await ctx.waitForSignal('approved')
+        await ctx.waitForSignal('paid')",
+    );
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", r#"{"amount": 10}"#, &[]);
+    project.await_wait(&id, "approved");
+    project.assert_exit(&["edit", &id, "--payload", r#"{"amount": 9000}"#], 0, "the steps up to `total` keep");
+    command(&project, &["signal", &id, "approved"]);
+    project.await_wait(&id, "paid");
+    command(&project, &["pause", "flow"]);
+    command(&project, &["cancel", &id]);
+    project.assert_exit(&["retry", &id, "--from", "total"], 0, "it keeps the signal `approved`");
+}
+
+#[test]
+fn a_step_that_a_left_timer_calls_is_not_dropped() {
+    let source = "export function handle(payload, ctx) {
+        [1].forEach(async () => {
+          await new Promise((resolve) => setTimeout(resolve, 10))
+          await ctx.step('late', () => {})
+        })
+    }";
+    assert!(run(source, "{}").error("failed").contains("`late` hadn't begun"));
+}

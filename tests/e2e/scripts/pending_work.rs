@@ -82,14 +82,16 @@ fn a_suspension_does_not_cut_off_a_compressed_file() {
     let source = "import fs from 'node:fs'
         import { finished } from 'node:stream/promises'
         import zlib from 'node:zlib'
-        export async function handle({ ends }, ctx) {
+        export async function handle({ ends, returns }, ctx) {
           const gzip = zlib.createGzip()
           const file = gzip.pipe(fs.createWriteStream('/tmp/rows.gz', { flags: 'a' }))
           await ctx.step('first', () => void gzip.write('row'))
           if (ends) await ctx.step('end', () => (gzip.end(), finished(file)))
-          await ctx.sleep('nap', '1d')
+          if (!returns) await ctx.sleep('nap', '1d')
         }";
     assert!(run(source, "{}").error("failed").contains("a `zlib` stream is writing to a file"));
+    assert!(run(source, r#"{"returns": true}"#).error("failed").contains("a `zlib` stream was writing to a file"));
+    assert_eq!(run(source, r#"{"returns": true, "ends": true}"#).report()["outcome"], "completed");
     assert_eq!(run(source, r#"{"ends": true}"#).report()["outcome"], "snoozed");
 }
 

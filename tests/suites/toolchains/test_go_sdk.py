@@ -197,9 +197,9 @@ def test_a_program_that_never_reads_a_status_gets_no_dead_child(jobq, tmp_path, 
     (project.source / "main.go").write_text(TOTAL.replace("CONDITION", condition))
     project.build()
     (project.dir / "jobq.toml").write_text("[server]\nlisten = 'off'\n[jobs.total]\nenqueue = ['total']\n")
-    execute(jobq, "enqueue", "total", "true", "--id", "parent", cwd=project.dir)
+    parent = execute(jobq, "enqueue", "total", "true", cwd=project.dir).stdout.strip()
     execute(jobq, "run", "--drain", cwd=project.dir)
-    assert json.loads(execute(jobq, "show", "parent", "-o", "json", cwd=project.dir).stdout)["status"] == status
+    assert json.loads(execute(jobq, "show", parent, "-o", "json", cwd=project.dir).stdout)["status"] == status
 
 
 class TestBuild:

@@ -4,7 +4,8 @@ import { after, before, describe, test } from 'node:test'
 
 import Database from 'better-sqlite3'
 import {
-  BadRequest, Client, fatal, JobFailed, JobFinished, NotFound, SignalTooLate, TooManySignals, Worker, WrongState,
+  BadRequest, Client, ConflictingSignal, fatal, JobFailed, JobFinished, NotFound, SignalTooLate, TooManySignals, Worker,
+  WrongState,
 } from '../src/index.js'
 import pg from 'pg'
 
@@ -122,13 +123,13 @@ function commonTests(fixture) {
     return raw.signals.map((/** @type {any} */ { name, preview }) => [name, JSON.parse(preview)])
   }
 
-  test('a signal exists only if its transaction commits, and the first of a name wins', async () => {
+  test('a signal exists only if its transaction commits, and a repeat is a duplicate', async () => {
     const { id } = await enqueue('other', { key: 'signal', in: '1h' })
     const value = "größe ? $1 ' \\ \0"
     await transaction((connection) => offline.sendSignal(id, 'go', 'undone', { connection }), 'ROLLBACK')
     const sent = await transaction(async (connection) => [
       await offline.sendSignal({ type: 'other', key: 'signal' }, 'go', value, { connection }),
-      await offline.sendSignal(id, 'go', 'second', { connection }),
+      await offline.sendSignal(id, 'go', value, { connection }),
     ])
     assert.deepEqual(sent, [false, true].map((duplicate) => ({ id, name: 'go', duplicate })))
     assert.deepEqual(await signalsOf(id), [['go', value]])
@@ -154,6 +155,7 @@ function commonTests(fixture) {
     await transaction(async () => {
       await offline.sendSignal(kept.id, 'go', 1, { connection })
       for (const [job, error] of refusals) await assert.rejects(async () => offline.sendSignal(job, 'go', 1, { connection }), error)
+      await assert.rejects(async () => offline.sendSignal(kept.id, 'go', 2, { connection }), ConflictingSignal)
     })
     assert.deepEqual(await signalsOf(kept.id), [['go', 1]])
   })

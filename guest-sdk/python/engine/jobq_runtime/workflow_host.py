@@ -16,6 +16,7 @@ from jobq.workflow.step import Outcome, Step, Try
 from jobq.workflow.wait import FinishedJob, NotOver, Over, Wait
 
 from . import event_loop, futures, lost_work, shutdown, stored_steps, threads
+from .files import unclosed
 from .script.errors import add_advice
 from .shutdown import flush_output
 
@@ -42,6 +43,8 @@ class WorkflowHost:
                 return None
 
     async def finish(self, run: Try, value: str) -> None:
+        # A replay skips the step, so its writes must outlast an attempt that is cut off.
+        unclosed.flush()
         workflow.finish(printable(run.step.name), value.encode())
 
     async def fail(self, run: Try, error: BaseException) -> Failure | None:
@@ -68,7 +71,7 @@ class WorkflowHost:
         shutdown.run_before_suspension()
         workflow.wait_for_first(write_waits(waits))
         # A wait has ended meanwhile. Its outcome is stored, but the handler can't go on without its files.
-        raise Snooze(0)
+        raise Snooze(seconds=0)
 
     async def poll_waits(self, waits: list[Wait]) -> Over | NotOver:
         polled = workflow.poll_waits(write_waits(waits))

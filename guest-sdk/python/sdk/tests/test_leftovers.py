@@ -50,12 +50,23 @@ class LeftoverTest(DaemonTest):
         for text in texts:
             self.assertIn(text, job.error or "")
 
-    def test_a_job_does_not_wait_for_the_tasks_and_timers_of_its_handler(self) -> None:
+    def test_a_job_completes_beside_the_idle_tasks_of_its_handler(self) -> None:
         async def handler(payload: Any, ctx: Context) -> None:
             await leave_task(ctx, asyncio.Event().wait)
             asyncio.create_task(asyncio.sleep(3600))
 
         self.assertEqual(self.outcome(handler, max_attempts=1).status, "completed")
+
+    def test_a_short_task_that_nothing_awaits_is_part_of_the_job(self) -> None:
+        async def enqueue_later(ctx: Context) -> None:
+            await slow_call()
+            ctx.enqueue("other")
+
+        async def handler(payload: Any, ctx: Context) -> None:
+            asyncio.create_task(fail_later() if payload else enqueue_later(ctx))
+
+        self.assertEqual(len(self.outcome(handler).raw["follow_ups"]), 1)
+        self.assert_dead_at_once(self.ended(self.client.enqueue("work", True, max_attempts=1).id), "invalid literal")
 
     def test_work_that_has_failed_unnoticed_fails_the_attempt(self) -> None:
         starters: dict[str, Callable[[], asyncio.Future[Any]]] = {

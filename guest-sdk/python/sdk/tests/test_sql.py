@@ -14,6 +14,7 @@ import psycopg
 from jobq import (
     AsyncClient,
     BadRequest,
+    ConflictingSignal,
     Context,
     Fatal,
     JobFinished,
@@ -168,7 +169,10 @@ class SqliteTest(DaemonTest):
         id = self.client.enqueue("other", key=name).id
         db.send_signal(id, "go", "undone")
         db.end("rollback")
-        sent = [db.send_signal(JobKey("other", name), "go", ["ä 100% :id", 2**70]), db.send_signal(id, "go", "second")]
+        value = ["ä 100% :id", 2**70]
+        sent = [db.send_signal(JobKey("other", name), "go", value), db.send_signal(id, "go", value)]
+        with self.assertRaises(ConflictingSignal):
+            db.send_signal(id, "go", "second")
         self.assertEqual(self.signals(id), {})
         db.end("commit")
         self.assertEqual(sent, [SentSignal(id, "go", duplicate=False), SentSignal(id, "go", duplicate=True)])

@@ -2,8 +2,9 @@
 
 use hyper::Method;
 use jobq_daemon::api::jobs::edit::EditFields;
-use jobq_daemon::api::jobs::job::Job;
-use jobq_queue::{Id, Priority};
+use jobq_daemon::api::jobs::job::{Job, JobDetails};
+use jobq_daemon::api::jobs::step::StepState;
+use jobq_queue::{Id, Payload, Priority};
 
 use crate::args::input::read_json_payload;
 use crate::args::parse;
@@ -62,7 +63,16 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     };
     let call = Call::new(Method::PATCH, job_path(args.id.as_str())).json(&fields)?;
     // A token that may not read jobs doesn't get the job back.
-    let job: Option<Job> = context.call(Access::WriteByType, async |client| client.send(call).await)?;
+    let (before, job): (Option<JobDetails>, Option<Job>) = context.call(Access::WriteByType, async |client| {
+        let show = Call::get(job_path(args.id.as_str()));
+        let before = if args.payload.is_some() { client.send(show).await.ok() } else { None };
+        Ok((before, client.send(call).await?))
+    })?;
+    if let Some((before, job)) = before.zip(job.as_ref())
+        && Payload::parse(job.payload.clone(), usize::MAX).is_ok_and(|new| !new.is_same(&before.job.payload))
+    {
+        note_effects_of_new_payload(&before);
+    }
 
     if context.format() == Format::Table {
         print_stderr(format!("edited job {}", job.as_ref().map_or(args.id.as_str(), |job| &job.summary.id)));
@@ -70,4 +80,20 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         output::one(context.format(), &job, String::new)?;
     }
     Ok(Code::Ok)
+}
+
+fn note_effects_of_new_payload(before: &JobDetails) {
+    for signal in &before.signals {
+        print_stderr(format!(
+            "note: deleted the signal `{}`, which was for the old payload",
+            output::cell(&signal.name, 128)
+        ));
+    }
+    if let Some(step) = before.steps.iter().rfind(|step| step.state == StepState::Finished) {
+        print_stderr(format!(
+            "note: the steps up to `{}` keep what they computed from the old payload; to start over, cancel the job, and \
+             retry it with `--fresh`",
+            output::cell(&step.name, 128)
+        ));
+    }
 }

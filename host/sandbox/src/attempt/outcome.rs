@@ -103,10 +103,7 @@ pub enum GuestOutcome {
 impl GuestOutcome {
     /// Returns the outcome of a handler whose result contains the secret `name`.
     pub fn with_secret_in_result(name: &str) -> Self {
-        Self::withheld(&format!(
-            "it contains the secret {name}; remove it from the result or, if the match is accidental, use a more \
-             distinctive secret"
-        ))
+        Self::withheld(&secret_in_result(name))
     }
 
     /// Returns the outcome of a handler whose result has `len` bytes, which is more than `max_result`.
@@ -583,6 +580,14 @@ impl EndedAttempt<'_> {
             (message, more) => format!("{message}… ({more} more bytes)"),
         }
     }
+}
+
+/// Returns why a result that contains the secret `name` is withheld.
+pub(crate) fn secret_in_result(name: &str) -> String {
+    format!(
+        "it contains the secret {name}; remove it from the result or, if the match is accidental, use a more \
+         distinctive secret"
+    )
 }
 
 /// Returns the outcome of an attempt for which the host couldn't provide `/tmp` or a system file.

@@ -10,7 +10,7 @@ use wasmtime::Store;
 use super::call::Call;
 use super::halt::{Interrupt, until};
 use super::metering::{fuel_used, start_metering};
-use super::outcome::{AttemptReport, EndedAttempt, GuestOutcome, GuestReturn};
+use super::outcome::{AttemptReport, EndedAttempt, GuestOutcome, GuestReturn, secret_in_result};
 use super::prepare::Prepared;
 use super::state::{Attempt, Host};
 use super::{trace, unfinished};
@@ -209,9 +209,9 @@ impl Sandbox {
         }
 
         if let GuestOutcome::Completed(result) = &report.outcome {
-            let with_secret = || output.secrets().whole_in(result).map(GuestOutcome::with_secret_in_result);
-            if let Some(withheld) = store.data_mut().attempt.withheld.take().or_else(with_secret) {
-                report.outcome = withheld;
+            let with_secret = || output.secrets().whole_in(result).map(secret_in_result);
+            if let Some(reason) = store.data_mut().attempt.withheld.take().or_else(with_secret) {
+                report.outcome = GuestOutcome::withheld(&reason);
             }
         }
         report
@@ -282,7 +282,7 @@ fn report(
 
     let job_type = follow_ups.job_type();
     let is_deployed = denials.is_deployed;
-    let outcome = EndedAttempt {
+    let mut outcome = EndedAttempt {
         kind: plugin.kind(),
         is_script: plugin.language().is_some(),
         job_type,
@@ -296,6 +296,15 @@ fn report(
         frames,
     }
     .outcome(result);
+
+    if let GuestOutcome::TimedOut(error) = &mut outcome
+        && let Some(path) = host.files.awaited_database()
+    {
+        *error = format!(
+            "{error}\nhint: it was waiting for {path}, which another attempt had open; set `max_running = 1`, so that \
+             these jobs wait in the queue instead"
+        );
+    }
 
     output.finish();
     let error = match &outcome {

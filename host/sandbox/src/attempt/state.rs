@@ -14,7 +14,6 @@ use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
 
 use super::call::Kind;
 use super::halt::{BlockingCall, Halt, HostCall};
-use super::outcome::GuestOutcome;
 use super::trace::Sample;
 use super::turns::Turns;
 use crate::attempt_handle::AttemptHandle;
@@ -132,8 +131,8 @@ pub(crate) struct Attempt {
     /// Whether the job is dead if this attempt fails without finishing a step.
     pub(super) is_last: bool,
     pub(super) is_script: bool,
-    /// The outcome that replaces a result, if the result is known to be unusable.
-    pub(crate) withheld: Option<GuestOutcome>,
+    /// Why the result can't be stored, if that is already known.
+    pub(crate) withheld: Option<String>,
     /// The frames that the engine of a script last reported.
     pub(crate) sample: Option<Sample>,
     pub(crate) times: Times,
@@ -258,14 +257,14 @@ impl Host {
             ..Spent::of_time(limits.timeout.saturating_sub(time_left), limits.timeout)
         };
         // An interruption would end a job that is in its last attempt, even if its files are only leftovers.
-        let needs_tmp = self.files.step_files.may_be_needed() && !self.attempt.is_last;
+        let needs_tmp = self.files.tmp_history.may_be_needed() && !self.attempt.is_last;
         Standing { spent, is_warm: *is_warm, would_lose_files: needs_tmp || self.buffered_file().is_some() }
     }
 
     /// Returns the path of a granted file for which the guest may hold unwritten bytes. The engine of a script writes
-    /// those itself before its attempt ends.
+    /// those itself before its attempt ends, but it can't commit the SQLite transaction that an open journal shows.
     pub(super) fn buffered_file(&self) -> Option<&str> {
-        if self.attempt.is_script { None } else { self.files.written_file() }
+        self.files.written_files().find(|path| !self.attempt.is_script || path.ends_with("-journal"))
     }
 
     /// Drops the caller's services, which an idle instance would otherwise keep alive.

@@ -20,7 +20,7 @@ pub(super) async fn finish(host: &mut Host, outcome: &GuestOutcome) -> Result<()
     if is_cut_short && let Some(path) = host.buffered_file() {
         return Err(GuestOutcome::Fatal(format!(
             "the job would be suspended while {path} is open for writing, so what the handler has buffered would be \
-             lost; open and close the file inside a step"
+             lost; close the file, or commit its transaction, inside the step that writes it"
         )));
     }
 

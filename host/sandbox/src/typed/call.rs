@@ -13,7 +13,7 @@ use super::exports::{ExportError, select, with_exports};
 use super::footprint::{MAX_OVERHEAD_WITHOUT_FLAGS, counted_size, overhead};
 use super::json::{secret_in_bytes, to_json};
 use super::signature::{Signature, Type};
-use crate::attempt::outcome::{GuestOutcome, GuestReturn};
+use crate::attempt::outcome::{GuestReturn, secret_in_result};
 use crate::attempt::state::{Attempt, CopyLimit, Host};
 use crate::attempt::tasks;
 use crate::bindings::jobq::handler::types::{DelayedRetry, JobError};
@@ -204,12 +204,12 @@ fn result(value: &Val, ty: &Type, attempt: &mut Attempt) -> GuestReturn {
         Ok(json) => {
             let secrets = attempt.output.secrets();
             if !secrets.is_empty() {
-                attempt.withheld = secret_in_bytes(value, secrets).map(GuestOutcome::with_secret_in_result);
+                attempt.withheld = secret_in_bytes(value, secrets).map(secret_in_result);
             }
             GuestReturn::Handler(Ok(json))
         }
         Err(too_large) => {
-            attempt.withheld = Some(GuestOutcome::withheld(&format!("{too_large}; raise that, or return less")));
+            attempt.withheld = Some(format!("{too_large}; raise that, or return less"));
             null()
         }
     }

@@ -125,3 +125,13 @@ fn jobs_take_turns_with_a_database() {
     assert_eq!(project.jobq(&["run", "--drain"]).code, 0);
     assert_eq!(database.query_row("SELECT x FROM t", [], |row| row.get(0)), Ok(5));
 }
+
+#[test]
+fn a_timeout_names_the_database_that_another_attempt_has_open() {
+    let project = project(&format!("{DATA}\ntimeout = '3s'"));
+    application_database(&project);
+    let file = fs::File::open(project.path("data/app.db")).unwrap();
+    file.lock().unwrap();
+    let attempt = project.python(&handler(" import sqlite3; sqlite3.connect('file:/data/app.db?nolock=1', uri=True)"));
+    assert!(attempt.error("timed_out").contains("waiting for /data/app.db"), "{attempt:?}");
+}

@@ -67,6 +67,81 @@ def handle(payload, ctx):
 }
 
 #[test]
+fn a_wait_that_ends_while_files_are_being_closed_is_not_an_error() {
+    let source = "import atexit, time
+def handle(payload, ctx):
+    atexit.register(time.sleep, 0.6)
+    ctx.sleep('nap', '500ms')
+";
+    let project = project("");
+    project.script("a.py", source);
+    let _daemon = project.daemon();
+    project.await_status(&project.enqueue("a", "{}", &[]), "completed");
+}
+
+#[test]
+fn what_a_stored_step_has_written_outlasts_a_crash() {
+    let project = project(DATA);
+    let source = "import os
+def handle(payload, ctx):
+    with open('/data/rows', 'a') as rows:
+        ctx.step('first', lambda: rows.write('a'))
+        os.abort()
+";
+    project.python(source).error("trapped");
+    assert_eq!(fs::read_to_string(project.path("data/rows")).unwrap(), "a");
+}
+
+#[test]
+fn a_job_is_not_suspended_in_a_transaction() {
+    let source = "import sqlite3
+def handle(payload, ctx):
+    db = sqlite3.connect('file:/data/rows.db?nolock=1', uri=True)
+    db.execute('create table rows (x)')
+    ctx.step('insert', lambda: db.execute('insert into rows values (1)').rowcount)
+    COMMIT
+    ctx.sleep('nap', '1d')
+";
+    assert!(project(DATA).python(&source.replace("COMMIT", "")).error("failed").contains("commit its transaction"));
+    assert_eq!(project(DATA).python(&source.replace("COMMIT", "db.commit()")).report()["outcome"], "snoozed");
+}
+
+#[test]
+fn a_temporary_file_from_outside_steps_is_lost_loudly() {
+    let project = project("");
+    project.script(
+        "a.py",
+        "import pathlib, tempfile
+def handle(kind, ctx):
+    with tempfile.TemporaryDirectory() as dir, tempfile.NamedTemporaryFile() as named, tempfile.TemporaryFile() as bare:
+        write, read = {
+            'directory': (
+                lambda: pathlib.Path(dir, 'a').write_text('a'),
+                lambda: [each.read_text() for each in pathlib.Path(dir).iterdir()],
+            ),
+            'by name': (lambda: named.write(b'a'), lambda: open(named.name).read()),
+            'still open': (lambda: bare.write(b'a'), lambda: [bare.seek(0), bare.read().decode()]),
+            'unused': (lambda: [pathlib.Path(dir, 'a').write_text('a'), named.write(b'a')], lambda: bare.read().decode()),
+        }[kind]
+        ctx.step('write', write)
+        ctx.wait_for_signal('go')
+        return ctx.step('read', read)
+",
+    );
+    let _daemon = project.daemon();
+    for (kind, status) in [("directory", "dead"), ("by name", "dead"), ("still open", "dead"), ("unused", "completed")]
+    {
+        let id = project.enqueue("a", &json!(kind).to_string(), &[]);
+        project.await_wait(&id, "go");
+        project.jobq(&["signal", &id, "go"]);
+        project.jobq(&["wait", &id]);
+        let job = project.show(&id);
+        assert_eq!(job["status"], status, "{kind}: {job}");
+        assert_eq!(job["error"].to_string().contains("is lost"), status == "dead", "{kind}: {job}");
+    }
+}
+
+#[test]
 fn the_exit_hooks_of_a_library_run_when_a_reused_instance_ends() {
     let project = project(&format!("{DATA}\nreuse = true\nmax_attempts = 2"));
     project.script(

@@ -200,6 +200,8 @@ func TestARefusalLeavesTheTransactionUsable(t *testing.T) {
 			_, err := c.SignalTx(t.Context(), tx.Tx, recipient, "go", nil)
 			expectError(t, err, code)
 		}
+		_, err = c.SignalTx(t.Context(), tx.Tx, client.ByID(earlier.ID), "0", "another value")
+		expectError(t, err, client.ErrConflictingSignal)
 
 		must(t, tx.commit())
 		if signals := details(t, d.queue, earlier.ID)["signals"].([]any); len(signals) != 100 {
@@ -221,7 +223,7 @@ func TestASignalArrivesOnlyIfItsTransactionCommits(t *testing.T) {
 		commit := func(tx transaction) error { return tx.commit() }
 		send("rolled back", func(tx transaction) error { return tx.rollback() })
 		first := send("first", commit)
-		second := send("second", commit)
+		second := send("first", commit)
 		if first != (client.SentSignal{ID: id}) || second != (client.SentSignal{ID: id, Duplicate: true}) {
 			t.Errorf("%+v, then %+v", first, second)
 		}

@@ -16,11 +16,13 @@ class PythonSignals(Scenario):
     def stored(self) -> dict[str, str]:
         return {name: value for name, value in self.query("SELECT name, value FROM jobs__signals")}
 
-    def test_the_first_signal_of_a_name_wins(self) -> None:
+    def test_a_repeat_is_a_duplicate_and_another_value_is_refused(self) -> None:
         id = self.add(key="order-1")
-        first = self.send({"type": "work", "key": "order-1"}, value=[{"$integer": "9007199254740993"}, "é"])
+        value = [{"$integer": "9007199254740993"}, "é"]
+        first = self.send({"type": "work", "key": "order-1"}, value=value)
         self.assertEqual(first, {"id": id, "name": "go", "duplicate": False})
-        self.assertEqual(self.send(id, value="second"), {**first, "duplicate": True})
+        self.assertEqual(self.send(id, value=value), {**first, "duplicate": True})
+        self.assertEqual(self.send(id, value="second")["error"], "ConflictingSignal")
         self.assertEqual(self.stored(), {"go": '[9007199254740993,"é"]'})
 
     def test_each_refusal_has_its_own_error(self) -> None:

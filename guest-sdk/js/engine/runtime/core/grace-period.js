@@ -11,7 +11,10 @@ import { timers } from './timers.js'
 const MAX_MS = 2000
 
 export class GracePeriod {
-  /** When it ends on the monotonic clock; undefined until there is something to wait for. */
+  /**
+   * When it ends on the monotonic clock; undefined until there is something to wait for.
+   * @type {number | undefined}
+   */
   end
   #earlierEvents = events.count
 

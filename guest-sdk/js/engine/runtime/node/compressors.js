@@ -2,6 +2,8 @@
 
 import { runningAttempt } from '../core/owner.js'
 
+/** @typedef {Record<string, (...args: any[]) => any>} Natives */
+
 const COMPRESSING_MODES = [1, 3, 5]
 const ACCESS_MODE = 3
 
@@ -15,8 +17,13 @@ const writtenFiles = new Set()
 export const isCompressingIntoFile = () =>
   writtenFiles.size > 0 && started.values().some((attempt) => attempt === runningAttempt())
 
-/** Returns the native functions of `zlib`, which now report to this module. */
+/**
+ * Returns the native functions of `zlib`, which now report to this module.
+ * @param {Natives} zlib
+ * @returns {Natives}
+ */
 export function trackingCompressors(zlib) {
+  /** @type {(handle: number, compresses: boolean) => number} */
   function opened(handle, compresses) {
     if (compresses) compressors.add(handle)
     return handle
@@ -37,7 +44,11 @@ export function trackingCompressors(zlib) {
   }
 }
 
-/** Returns the native functions of `fs`, which now report to this module. */
+/**
+ * Returns the native functions of `fs`, which now report to this module.
+ * @param {Natives} files
+ * @returns {Natives}
+ */
 export function trackingWrittenFiles(files) {
   return {
     ...files,

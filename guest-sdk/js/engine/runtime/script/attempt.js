@@ -1,7 +1,7 @@
 // Runs one attempt: the handler, its running steps, and then the requests, writes and timers that it has left unfinished.
 
 import { attempt, reuse } from '#native'
-import { Misuse, retry, thrownAnswer } from '#sdk/handler/answers.js'
+import { fatal, Misuse, retry, thrownAnswer } from '#sdk/handler/answers.js'
 import { describe } from '#sdk/handler/describe.js'
 import { Invocation } from '#sdk/handler/invocation.js'
 import { failedLate } from '#sdk/workflow/mistakes.js'
@@ -10,12 +10,17 @@ import { hasCallbacks, hasUnfinishedWork, readArrivedResponses, runDueTimers, ru
 import { GracePeriod } from '../core/grace-period.js'
 import { runJobs, uncaught, watchJobs, watchLateErrors } from '../core/microtasks.js'
 import { endAttempt, runningAttempt, withAttempt } from '../core/owner.js'
+import { isCompressingIntoFile } from '../node/compressors.js'
 import { forgetVariablesOfAttempt } from '../node/environment.js'
 import { process } from '../node/process.js'
 import { emitBeforeExit, emitExit, hasExitHooks } from './exit-hooks.js'
 import { createHost, endedError, revoke } from './host.js'
 import { handler, runTopLevel } from './top-level.js'
 import { loop } from './workflow-loop.js'
+
+const UNFINISHED_STREAM =
+  'the handler returned while a `zlib` stream was writing to a file, which is now incomplete; end the stream, and ' +
+  'await its `pipeline`'
 
 // These are created ahead of their attempt, so that the first ones are a part of the engine's memory.
 let host = createHost()
@@ -75,6 +80,7 @@ function finishWork() {
     emitExit()
   }
   throwIfUncaught()
+  if (isCompressingIntoFile()) throw fatal(UNFINISHED_STREAM)
   if (process.exitCode) throw retry(`the handler set process.exitCode to ${process.exitCode}`)
 }
 

@@ -10,7 +10,11 @@ const UNFINISHED_STREAM =
   'the job would be suspended while a `zlib` stream is writing to a file, which would then be corrupt; open and end ' +
   'the stream inside one step'
 
-/** The `first` of the SDK's `Host`. */
+/**
+ * The `first` of the SDK's `Host`.
+ * @param {object[]} waits
+ * @param {boolean} suspends
+ */
 export async function first(waits, suspends) {
   if (!suspends || !(hasExitHooks() || isCompressingIntoFile())) return workflow.first(waits, suspends)
   const polled = workflow.first(waits, false)

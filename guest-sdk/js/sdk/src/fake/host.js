@@ -122,8 +122,13 @@ export class FakeHost {
   }
 }
 
-function jobOf({ jobId = '0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10', jobType = 'test', after, attempt, maxAttempts = 3 }) {
-  return { id: jobId, type: jobType, attempt: attempt ?? (after?.attempt ?? 0) + 1, maxAttempts }
+function jobOf({ after, jobId = after?.jobId, jobType = after?.jobType, attempt, maxAttempts = after?.maxAttempts }) {
+  return {
+    id: jobId ?? '0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10',
+    type: jobType ?? 'test',
+    attempt: attempt ?? (after?.attempt ?? 0) + 1,
+    maxAttempts: maxAttempts ?? 3,
+  }
 }
 
 function detailsOf(options) {

@@ -32,7 +32,7 @@ export class Invocation {
   /** Starts the workflow if necessary. Code that outlives the handler gets one that has already ended. */
   get workflow() {
     if (this.startedWorkflow === undefined) {
-      this.startedWorkflow = new Workflow(this.host, this.#loop, this.ending !== undefined)
+      this.startedWorkflow = new Workflow(this.host, this.#loop, this.ending)
       if (this.#stopped) this.startedWorkflow.stop(this.#stopped.error)
     }
     return this.startedWorkflow

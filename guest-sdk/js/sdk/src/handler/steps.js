@@ -91,6 +91,7 @@ function waitForJobs(workflow, name, ids, options) {
   }
   return workflow.wait({ name, ids: copy }, ({ jobs = [] }) =>
     workflow.failedChildren.watch(
+      name,
       jobs.map(({ id, status, result, error }) => ({ id, status, result: decode(result ?? 'null'), error })),
     ),
   )

@@ -1,21 +1,24 @@
 // Notices a handler that uses the result of a dead or cancelled job without looking at its `status` or `error`.
 //
-// A getter that throws would break destructuring and `return jobs`, so this only notes what is read.
+// A getter that throws would break destructuring and `return jobs`, so this only notes what is read. Looking at one such
+// job counts for its whole wait, because `jobs.some(…)` stops at the first.
+
+import { uncheckedResult } from './mistakes.js'
 
 /** @import { FinishedJob } from '../handler/types.js' */
 
 /**
- * @typedef {object} Child
- * @property {FinishedJob} job
- * @property {string} marker stands for the child's wait in the job's history
- * @property {boolean} isUsed
- * @property {'handler' | 'step' | undefined} checkedBy
+ * @typedef {object} WatchedWait
+ * @property {string} name
+ * @property {string} marker stands for the wait in the job's history
+ * @property {FinishedJob} [used] the first job without a result whose result was read
+ * @property {'handler' | 'step'} [checkedBy]
  */
 
 export class FailedChildren {
-  /** @type {Child[]} */
-  #children = []
-  #waits = 0
+  /** @type {WatchedWait[]} */
+  #waits = []
+  #count = 0
   #isInStep
 
   /** @param {() => boolean} isInStep whether the running code is a step's */
@@ -24,40 +27,39 @@ export class FailedChildren {
   }
 
   /**
-   * Returns the jobs of one wait, as the handler gets them.
+   * Returns the jobs of the wait `name`, as the handler gets them.
+   * @param {string} name
    * @param {FinishedJob[]} jobs
    */
-  watch(jobs) {
-    const marker = `checked:${++this.#waits}`
-    return jobs.map((job) => (job.status === 'completed' ? job : this.#watchOne(job, marker)))
+  watch(name, jobs) {
+    const wait = { name, marker: `checked:${++this.#count}` }
+    if (jobs.some((job) => job.status !== 'completed')) this.#waits.push(wait)
+    return jobs.map((job) => (job.status === 'completed' ? job : this.#watchOne(job, wait)))
   }
 
   /**
-   * Returns a job whose result was used unchecked, if there is one.
+   * Returns the error for a result that was used unchecked, if there is one.
    * @param {Set<string>} history the names that earlier attempts have stored
    */
   findUnchecked(history) {
-    const isUnchecked = (/** @type {Child} */ child) => !child.checkedBy && !history.has(`retired:${child.marker}`)
-    return this.#children.find((child) => child.isUsed && isUnchecked(child))?.job
+    const wait = this.#waits.find(({ used, checkedBy, marker }) => used && !checkedBy && !history.has(`retired:${marker}`))
+    return wait?.used && uncheckedResult(wait.used, wait.name)
   }
 
   /** Returns the markers to store as retired patches, because a replay skips the step that has checked the jobs. */
   takeMarkers() {
-    const markers = this.#children.filter((child) => child.checkedBy === 'step').map((child) => child.marker)
-    this.#children = this.#children.filter((child) => child.checkedBy === undefined)
-    return new Set(markers)
+    const markers = this.#waits.filter((wait) => wait.checkedBy === 'step').map((wait) => wait.marker)
+    this.#waits = this.#waits.filter((wait) => wait.checkedBy === undefined)
+    return markers
   }
 
   /**
    * @param {FinishedJob} job
-   * @param {string} marker
+   * @param {WatchedWait} wait
    * @returns {FinishedJob}
    */
-  #watchOne(job, marker) {
-    /** @type {Child} */
-    const child = { job, marker, isUsed: false, checkedBy: undefined }
-    this.#children.push(child)
-    const check = () => (child.checkedBy ??= this.#isInStep() ? 'step' : 'handler')
+  #watchOne(job, wait) {
+    const check = () => (wait.checkedBy ??= this.#isInStep() ? 'step' : 'handler')
     /** @type {(name: keyof FinishedJob, onRead: () => unknown) => PropertyDescriptor} */
     const watched = (name, onRead) => ({
       get() {
@@ -70,8 +72,10 @@ export class FailedChildren {
       { ...job },
       {
         status: watched('status', check),
-        result: watched('result', () => (child.isUsed = true)),
+        result: watched('result', () => (wait.used ??= job)),
         error: watched('error', check),
+        // Logging a job neither uses nor checks it.
+        toJSON: { value: () => job },
         [Symbol.for('nodejs.util.inspect.custom')]: { value: () => job },
       },
     )

@@ -29,13 +29,13 @@ export const notAwaited = (name, moment) =>
 
 /** @type {(name: string, moment: string) => string} */
 export const abandoned = (name, moment) =>
-  `step \`${name}\` hadn't begun when ${moment}; await the function that calls it, and use \`for … of\` or ` +
+  `\`${name}\` hadn't begun when ${moment}; await the function that calls it, and use \`for … of\` or ` +
   '`Promise.all` instead of `forEach(async …)`'
 
-/** @param {import('../handler/types.js').FinishedJob} job */
-export const uncheckedResult = ({ id, status, error }) =>
+/** @type {(job: import('../handler/types.js').FinishedJob, wait: string) => string} */
+export const uncheckedResult = ({ id, status, error }, wait) =>
   `the handler used the result of job ${id}, which is ${status} and has none; check its \`status\` first, or retry ` +
-  `that job and then this one${error ? `. Its error: ${error}` : ''}`
+  `that job, and then this one with \`--from ${wait}\`${error ? `. Its error: ${error}` : ''}`
 
 /** @type {(name: unknown) => string} */
 export const invalidName = (name) => `the name of a step, wait or patch is not a well-formed string: ${String(name)}`

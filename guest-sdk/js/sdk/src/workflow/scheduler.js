@@ -24,7 +24,7 @@ import { Try } from './scopes.js'
  * @property {(call: Call, read: () => unknown) => void} handOver
  * @property {(error: unknown) => void} stop called if the host has ended the attempt
  * @property {() => void} checkChildren throws if no more work may begin or be stored
- * @property {() => Set<string>} takeMarkers returns the retired patches to store before a step's outcome
+ * @property {() => string[]} takeMarkers returns the retired patches to store before a step's outcome
  */
 
 export class Scheduler {

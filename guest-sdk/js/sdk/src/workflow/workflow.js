@@ -26,6 +26,7 @@ export class Workflow {
   #scheduler
   #turns
   #handler = new Scope()
+  #hasReturned
   /** The latest step or wait of each name. @type {Map<string, Call>} */
   #named = new Map()
   /** The waits and patches that the handler has called since its latest step. @type {Call[]} */
@@ -39,10 +40,11 @@ export class Workflow {
   /**
    * @param {Host} host
    * @param {Loop} loop
-   * @param {boolean} hasEnded whether the handler has already returned or thrown
+   * @param {object} [ending] what the handler has already returned or thrown
    */
-  constructor(host, loop, hasEnded) {
-    this.#handler.hasEnded = hasEnded
+  constructor(host, loop, ending) {
+    this.#handler.hasEnded = ending !== undefined
+    this.#hasReturned = ending !== undefined && 'result' in ending
     this.#host = host
     this.#loop = loop
     this.#scheduler = new Scheduler(host, loop, {
@@ -123,6 +125,7 @@ export class Workflow {
   async end(hasReturned) {
     this.#turns.noticeProgress()
     this.#handler.hasEnded = true
+    this.#hasReturned = hasReturned
     const mistake = hasReturned ? findMistake(this.#handler, 'the handler returned') : undefined
     await this.#scheduler.drain()
     if (mistake !== undefined) this.abort(mistake)
@@ -131,9 +134,9 @@ export class Workflow {
 
   /** Makes the job dead and throws, if the handler has used the result of a job that has none. */
   checkChildren() {
-    const job = this.failedChildren.findUnchecked(this.#scheduler.unreplayed)
-    if (job === undefined) return
-    this.abort(mistakes.uncheckedResult(job))
+    const mistake = this.failedChildren.findUnchecked(this.#scheduler.unreplayed)
+    if (mistake === undefined) return
+    this.abort(mistake)
     throw this.#stopped?.error
   }
 
@@ -223,8 +226,14 @@ export class Workflow {
     } else {
       if (!(call instanceof Patch)) this.#reach(call)
       if (!scope.hasEnded) this.#scheduler.add(call)
+      else if (scope === this.#handler && this.#hasReturned) this.#refuseLateCall(call)
     }
     return call.promise
+  }
+
+  /** @param {Call} call that was made after the handler had returned */
+  #refuseLateCall(call) {
+    if (!this.#handler.mayHaveRaced) this.abort(mistakes.abandoned(call.name, 'the handler returned'))
   }
 
   /**

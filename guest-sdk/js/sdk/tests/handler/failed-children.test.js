@@ -18,6 +18,7 @@ test('the unchecked result of a dead job is fatal before anything is done with i
     (jobs, _, step) => step(`pay ${sum(jobs)}`),
     (jobs, ctx) => ctx.step('add', () => sum(jobs)),
     (jobs) => jobs[0].status && sum(jobs),
+    (jobs) => JSON.stringify(jobs) && sum(jobs),
     async (jobs, ctx) => {
       await ctx.step('other', () => 1)
       await ctx.sleep('nap', '1h')
@@ -44,6 +45,14 @@ test('a handler that looks at the status or the error goes on', async () => {
   ]) {
     assert.equal((await afterWait(handle)).tags.at(-1), 'completed', String(handle))
   }
+})
+
+test('a handler that has seen one failure of a wait goes on', async () => {
+  const handle = async (ctx) => {
+    const jobs = await ctx.waitForJobs('all', ['a', 'b', 'c'])
+    return [jobs.some((job) => job.status !== 'completed'), sum(jobs)]
+  }
+  assert.deepEqual((await attempts(handle, { parents: { ...parents, c: parents.b } })).last, [true, 1])
 })
 
 test('a dead job is still plain data', async () => {

@@ -81,8 +81,19 @@ test('a step in a function that nothing awaits is fatal', async () => {
   for (const handle of [each, (ctx) => ctx.step('list', () => 1).then(() => each(ctx)), (ctx) => ctx.step('outer', () => each(ctx))]) {
     const { tag, val } = await run(handle)
     assert.equal(tag, 'fatal')
-    assert.match(val, /step `a` hadn't begun/)
+    assert.match(val, /`a` hadn't begun/)
   }
+})
+
+test('a wait in a function that nothing awaits is fatal, unlike one that is prepared for a race', async () => {
+  const { tag, val } = await run(async (ctx) => ['a'].forEach(async (name) => await ctx.sleep(name, '1h')))
+  assert.equal(tag, 'fatal')
+  assert.match(val, /`a` hadn't begun/)
+  assert.equal((await run(async (ctx) => void ctx.sleep('a', '1h').then(() => 'late'))).tag, 'completed')
+})
+
+test('a later attempt is one of the same job', () => {
+  assert.equal(fake({ after: fake({ jobId: 'j' }) }).stepKey('pay'), 'j:pay')
 })
 
 test('a result that cannot be stored is withheld, unless it stands for unfinished work', async () => {

@@ -181,13 +181,13 @@ function ormTests(fixture: () => Fixture, open: (address: string) => Application
     assert.ok(child.raw.unique_until)
   })
 
-  test('the first signal of a name wins', async () => {
+  test('a repeated signal is a duplicate', async () => {
     const key = randomUUID()
     const { id } = await client.enqueue('work', {}, { key })
     const sent = await app.transaction<SentSignal[]>(function* (connection) {
       return [
         yield offline.sendSignal(id, 'go', 'first', { connection }),
-        yield offline.sendSignal({ type: 'work', key }, 'go', 'second', { connection }),
+        yield offline.sendSignal({ type: 'work', key }, 'go', 'first', { connection }),
       ]
     })
     assert.deepEqual(sent, [false, true].map((duplicate) => ({ id, name: 'go', duplicate })))

@@ -20,6 +20,9 @@ from .reporter import Reporter
 # How many seconds before its timeout a job stops waiting for leftover tasks, so that it can still report them.
 REPORT_MARGIN = 1
 
+# How many seconds an attempt waits for the tasks that its handler hasn't awaited.
+TASK_GRACE = 2
+
 log = logging.getLogger("jobq")
 
 
@@ -55,11 +58,14 @@ class Invocation:
         self.attempt.thread = threading.get_ident()
 
     async def _await_handler(self, pending: Awaitable[object]) -> object:
-        """Also finishes the handler's running steps. Raises if any of its tasks has failed unnoticed."""
+        """Also finishes the handler's running steps and short tasks. Raises if any of its tasks has failed unnoticed."""
         checks = self._host.checks
         checks.open()
         try:
             result = await self._ctx._workflow.run(lambda: pending)
+            now = time.monotonic()
+            await checks.let_finish(now + min(TASK_GRACE, (self.attempt.deadline - now) / 2), only_leftovers=False)
+            self._ctx._workflow.raise_if_stopped()
             checks.raise_unnoticed()
         except BaseException as error:
             if self._ctx._workflow.error is None:

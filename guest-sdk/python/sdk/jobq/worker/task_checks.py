@@ -22,8 +22,8 @@ class TaskChecks:
         self._is_library = is_library
         # The futures that are pending or have failed, each with the try whose work has started it.
         self._futures: dict[asyncio.Future[Any], Try | None] = {}
-        # The pending tasks and calls in threads that were started inside steps.
-        self._running: dict[asyncio.Future[Any], Try] = {}
+        # The pending tasks and calls in threads.
+        self._running: dict[asyncio.Future[Any], Try | None] = {}
         self._is_closed = False
 
     def open(self) -> None:
@@ -41,7 +41,7 @@ class TaskChecks:
         if self._is_closed or not leftovers.is_applications(future, self._is_library):
             return
         run = self._futures[future] = current_try.get()
-        if is_work and run is not None:
+        if is_work:
             self._running[future] = run
         future.add_done_callback(self._forget_unless_failed)
 
@@ -56,9 +56,9 @@ class TaskChecks:
         steps = {future: leftovers.stored_step(run) for future, run in self._running.items() if not future.done()}
         return {future: step for future, step in steps.items() if step is not None}
 
-    async def let_finish(self, deadline: float) -> None:
-        """Waits for the leftovers, which may start more, until `deadline` in terms of `time.monotonic`."""
-        while (futures := self.leftovers()) and time.monotonic() < deadline:
+    async def let_finish(self, deadline: float, only_leftovers: bool = True) -> None:
+        """Waits for the running work, which may start more, until `deadline` in terms of `time.monotonic`."""
+        while (futures := self.leftovers() if only_leftovers else self._running) and time.monotonic() < deadline:
             await asyncio.wait(futures, timeout=deadline - time.monotonic())
 
     def lost_work(self, error: BaseException | None) -> str | None:

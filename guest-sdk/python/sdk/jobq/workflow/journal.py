@@ -83,9 +83,9 @@ class Journal:
         if not (unchecked := self.failed_children.unchecked()):
             return
         history = await self.history()
-        for child in unchecked:
-            if step not in history and f"retired:{child.marker}" not in history:
-                raise self.abort(child.problem)
+        for wait in unchecked:
+            if step not in history and f"retired:{wait.marker}" not in history:
+                raise self.abort(wait.problem)
 
     async def begin(self, step: Step) -> Try | Outcome | None:
         await self.check_children(step.name)

@@ -51,6 +51,10 @@ class FinishedJob:
     error: str | None
     """Why the job is dead or cancelled, if that is known."""
 
+    def __repr__(self) -> str:
+        """Logging a job neither uses nor checks it."""
+        return f"FinishedJob({', '.join(f'{name}={value!r}' for name, value in vars(self).items())})"
+
     # A type checker would take this for a promise that every attribute exists.
     if not TYPE_CHECKING:
 

@@ -45,6 +45,7 @@ class FailedChildrenTest(unittest.TestCase):
             lambda jobs, _: total(jobs),
             lambda jobs, ctx: ctx.step(f"pay {total(jobs)}", self.fail),
             lambda jobs, ctx: ctx.step("add", lambda: total(jobs)),
+            lambda jobs, _: str(jobs) and total(jobs),
             after_step_and_sleep(len),
         ):
             self.assertRaisesRegex(Fatal, "the result of job b, which is dead .* no disk", after_wait, handle)
@@ -53,6 +54,17 @@ class FailedChildrenTest(unittest.TestCase):
         self.assertEqual(after_wait(lambda jobs, _: total(job for job in jobs if not job.error)), 1)
         self.assertEqual(after_wait(lambda jobs, _: [total(jobs), jobs])[0], 1)
         self.assertEqual(after_wait(after_step_and_sleep(lambda jobs: [job.status for job in jobs])), 1)
+
+    def test_a_handler_that_has_seen_one_failure_of_a_wait_goes_on(self):
+        steps = FakeSteps()
+        for id in "ab":
+            steps.add_parent(id, status="dead")
+
+        def handle(_, ctx):
+            jobs = ctx.wait_for_jobs("both", ["a", "b"])
+            return [any(job.status == "dead" for job in jobs), total(jobs)]
+
+        self.assertEqual(FakeContext(steps=steps).run(handle, None), [True, 0])
 
     def test_a_dead_job_is_still_plain_data(self):
         plain = FinishedJob("b", "dead", None, "no disk")
@@ -71,7 +83,17 @@ class EndTest(unittest.TestCase):
 
             self.task = asyncio.create_task(process())
 
-        self.assertRaisesRegex(Fatal, "step `a` hadn't begun", FakeContext().run, handle, None)
+        self.assertRaisesRegex(Fatal, "`a` hadn't begun", FakeContext().run, handle, None)
+
+    def test_a_wait_in_a_task_that_nothing_awaits_is_fatal(self):
+        async def handle(_, ctx):
+            async def remind():
+                await ctx.sleep("a", "1h")
+
+            self.task = asyncio.create_task(remind())
+            await asyncio.sleep(0)
+
+        self.assertRaisesRegex(Fatal, "`a` hadn't begun", FakeContext().run, handle, None)
 
     def test_a_result_that_cannot_be_stored_is_withheld(self):
         ctx = FakeContext()

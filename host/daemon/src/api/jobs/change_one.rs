@@ -58,7 +58,9 @@ pub(super) fn previous_status(
         Retried::Forbidden(status) => {
             let failure = Failure::new(Code::Conflict, format!("job {id} is {status} and cannot be retried"));
             let hint = if status == Status::Pending {
-                format!("`jobq why {id}` shows what it is waiting for, and how to run it now")
+                format!(
+                    "`jobq why {id}` shows what it is waiting for, and how to run it now; to repeat its steps, cancel it first"
+                )
             } else {
                 "only failed, dead and cancelled jobs can be retried".to_owned()
             };

@@ -144,7 +144,7 @@ pub struct Job {
     pub summary: JobSummary,
     /// The payload as JSON text, exactly as it was enqueued.
     pub payload: String,
-    /// The result, exactly as the handler returned it. A result that contains a secret is withheld, and `error` says so.
+    /// The result, exactly as the handler returned it. A result that can't be stored is withheld, and `error` says so.
     pub result: Option<String>,
 }
 

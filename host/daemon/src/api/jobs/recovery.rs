@@ -29,7 +29,19 @@ pub(crate) async fn note(
     if may_read && *steps == DropSteps::None {
         notes.extend(kept_failure(&id.to_string(), &store.steps(id).await?));
     }
+    if may_read && matches!(steps, DropSteps::From(_)) {
+        notes.extend(kept_signal(&store.steps(id).await?, &store.waits(id).await?.signals));
+    }
     Ok(if notes.is_empty() { None } else { Some(notes.join(". ")) })
+}
+
+/// Returns a warning if one of a job's `signals` will reach a wait that isn't among its remaining `steps`.
+fn kept_signal(steps: &[StepRecord], signals: &[SignalRecord]) -> Option<String> {
+    let signal = signals.iter().find(|signal| steps.iter().all(|step| step.name != signal.name))?;
+    Some(format!(
+        "it keeps the signal `{}`, even if the repeated steps give other values; only a fresh retry deletes signals",
+        cell(&signal.name, 128)
+    ))
 }
 
 /// Returns a warning if a plain retry would keep a failure among the job's `steps`. `id` must be safe to print.

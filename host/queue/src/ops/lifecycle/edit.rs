@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use super::assignment::Assignment;
 use super::target::Target;
-use super::{changes, stale_signals, waits};
+use super::{changes, stale_signals, steps, unread_signals, waits};
 use crate::policy::expiry::Timing;
+use crate::policy::rerun;
 use crate::sql::{Result, Tx, sql};
-use crate::{DropSteps, Edit, Edited, Event, Id};
+use crate::{DropSteps, Edit, Edited, Event, Id, JobRef};
 
 /// Changes the job `$1`. For each of `$2` to `$6`, NULL leaves the column as it is.
 const EDIT: Assignment = Assignment {
@@ -36,7 +37,7 @@ pub(crate) async fn edit(tx: &dyn Tx, id: &Id, edit: &Edit) -> Result<Edited> {
     }
     let Edit { payload, priority, max_attempts, group, .. } = edit;
     if stale_signals::would_outdate(tx, job, payload.as_ref()).await? {
-        if let Some(name) = stale_signals::first_replayed(tx, job, id, &DropSteps::None).await? {
+        if let Some(name) = first_replayed_signal(tx, job, id, &DropSteps::None).await? {
             return Ok(Edited::Signalled(name));
         }
         stale_signals::delete(tx, job).await?;
@@ -52,4 +53,15 @@ pub(crate) async fn edit(tx: &dyn Tx, id: &Id, edit: &Edit) -> Result<Edited> {
     }
     changes::add(tx, job, "edited", &edit.detail(now)).await?;
     Ok(Edited::Done)
+}
+
+/// Returns the first signal that a replay of `job` would hand to its handler, once `dropped` have been deleted.
+pub(super) async fn first_replayed_signal(
+    tx: &dyn Tx,
+    job: JobRef,
+    id: &Id,
+    dropped: &DropSteps,
+) -> Result<Option<String>> {
+    let signals = unread_signals::names(tx, job).await?;
+    Ok(rerun::first_replayed_signal(&steps::of_job(tx, id).await?, &signals, dropped))
 }

@@ -27,7 +27,7 @@ pub(crate) async fn with_payload(tx: &dyn Tx, id: &Id, steps: &DropSteps, payloa
     if let Some(Target { job, status, .. }) = target
         && status.after(Event::Retry).is_some()
         && stale_signals::would_outdate(tx, job, Some(payload)).await?
-        && let Some(name) = stale_signals::first_replayed(tx, job, id, steps).await?
+        && let Some(name) = edit::first_replayed_signal(tx, job, id, steps).await?
     {
         return Ok(Retried::Signalled(name));
     }

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::{changes, steps, unread_signals};
+use super::{changes, unread_signals};
 use crate::model::manual_change::dropped_signals_detail;
-use crate::policy::rerun;
 use crate::sql::{Result, Row, Sql, Tx, sql};
-use crate::{DropSteps, Id, JobRef, Payload};
+use crate::{JobRef, Payload};
 
 const SIGNALLED: Sql = sql!(
     r#"
@@ -33,15 +32,9 @@ pub(super) async fn would_outdate(tx: &dyn Tx, job: JobRef, payload: Option<&Pay
     Ok(!among(tx, &BTreeMap::from([(job, payload)])).await?.is_empty())
 }
 
-/// Returns the first signal that a replay of `job` would hand to its handler, once `dropped` have been deleted.
-pub(super) async fn first_replayed(tx: &dyn Tx, job: JobRef, id: &Id, dropped: &DropSteps) -> Result<Option<String>> {
-    let signals = unread_signals::names(tx, job).await?;
-    Ok(rerun::first_replayed_signal(&steps::of_job(tx, id).await?, &signals, dropped))
-}
-
 /// Deletes the signals of `job`, and lists them among its changes.
 pub(super) async fn delete(tx: &dyn Tx, job: JobRef) -> Result<()> {
-    let names = tx.all(DELETE, &[&job], steps::name).await?;
+    let names = tx.all(DELETE, &[&job], unread_signals::name).await?;
     if names.is_empty() {
         return Ok(());
     }

@@ -43,6 +43,6 @@ pub(super) async fn names(tx: &dyn Tx, job: JobRef) -> Result<Vec<String>> {
     tx.all(NAMES, &[&job], name).await
 }
 
-fn name(row: &dyn Row) -> Result<String> {
+pub(super) fn name(row: &dyn Row) -> Result<String> {
     Ok(row.any_text("name")?.unwrap_or_default())
 }

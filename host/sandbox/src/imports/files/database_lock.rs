@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use wasmtime_wasi::filesystem::{self, OpenMode};
 
-use super::gate::Inode;
+use super::inode::Inode;
 use crate::limits::file_threads::FileThreads;
 
 /// The first bytes of a database, and the smallest size of its pages: <https://sqlite.org/fileformat.html>
@@ -26,7 +26,11 @@ pub(super) struct DatabaseLock(Arc<File>);
 
 /// The locks of one instance, which its connections to one database share.
 #[derive(Default)]
-pub(super) struct DatabaseLocks(Vec<(Inode, Weak<DatabaseLock>)>);
+pub(super) struct DatabaseLocks {
+    held: Vec<(Inode, Weak<DatabaseLock>)>,
+    /// The path of the database that the guest is waiting for.
+    pub(super) awaited: Option<String>,
+}
 
 impl DatabaseLocks {
     /// Waits for the lock of a `file` with `size` bytes, if it is a database or may be about to become one. The lock
@@ -34,6 +38,7 @@ impl DatabaseLocks {
     pub(super) async fn take(
         &mut self,
         file: &filesystem::File,
+        path: String,
         size: u64,
         threads: &FileThreads,
     ) -> io::Result<Option<Arc<DatabaseLock>>> {
@@ -44,23 +49,26 @@ impl DatabaseLocks {
         let opened = Arc::clone(&file.file);
         let Some(inode) = threads.run(move || identify_database(&opened, size)).await?? else { return Ok(None) };
 
-        self.0.retain(|(_, lock)| lock.strong_count() > 0);
-        let held = self.0.iter().find(|(locked, _)| *locked == inode).and_then(|(_, lock)| lock.upgrade());
+        self.held.retain(|(_, lock)| lock.strong_count() > 0);
+        let held = self.held.iter().find(|(locked, _)| *locked == inode).and_then(|(_, lock)| lock.upgrade());
         if held.is_some() && !writes {
             return Ok(held);
         }
         let lock = held.unwrap_or_else(|| Arc::new(DatabaseLock(Arc::clone(&file.file))));
-        self.0.push((inode, Arc::downgrade(&lock)));
-        loop {
+        self.held.push((inode, Arc::downgrade(&lock)));
+        self.awaited = Some(path);
+        let locked = loop {
             let file = Arc::clone(&lock.0);
             match threads.run(move || if writes { file.try_lock() } else { file.try_lock_shared() }).await? {
-                Ok(()) => return Ok(Some(lock)),
+                Ok(()) => break Ok(Some(lock)),
                 Err(TryLockError::WouldBlock) => tokio::time::sleep(RETRY_INTERVAL).await,
                 // The file system has no locks. An empty file may not be meant for a database at all.
-                Err(TryLockError::Error(_)) if size == 0 || !writes => return Ok(None),
-                Err(TryLockError::Error(error)) => return Err(error),
+                Err(TryLockError::Error(_)) if size == 0 || !writes => break Ok(None),
+                Err(TryLockError::Error(error)) => break Err(error),
             }
-        }
+        };
+        self.awaited = None;
+        locked
     }
 }
 

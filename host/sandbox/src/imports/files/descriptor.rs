@@ -4,6 +4,8 @@
 //! Giving the guest a root directory sends these calls to the host, which denies them and records the path for the
 //! log. The root is only a handle with no directory behind it, and so is `/tmp` until the guest uses it.
 
+use std::sync::Arc;
+
 use wasmtime::component::{HasData, Resource};
 use wasmtime_wasi::filesystem::{Descriptor, OpenMode, WasiFilesystemCtxView};
 use wasmtime_wasi::p2::bindings::filesystem::preopens;
@@ -135,15 +137,17 @@ impl Files<'_> {
     }
 
     /// Records a file of `size` bytes that has been opened at `path` in `dir`, and locks it if it may be a database.
-    async fn note_granted_file(&mut self, dir: u32, path: &str, fd: &Fd, size: u64, how: OpenFlags) -> FsResult<()> {
+    async fn note_file(&mut self, dir: u32, path: &str, fd: &Fd, size: u64, how: OpenFlags) -> FsResult<()> {
         let Descriptor::File(file) = self.inner.table.get(fd)? else { return Ok(()) };
+        let Some(path) = self.gate.dir(dir).map(|dir| dir.show(&self.denials.shown(path))) else { return Ok(()) };
         if self.gate.is_in_tmp(dir) {
+            self.gate.opened_tmp_file(fd.rep(), Arc::clone(&file.file), path);
             return Ok(());
         }
-        let Some(dir) = self.gate.dir(dir) else { return Ok(()) };
-        let written = file.open_mode.contains(OpenMode::WRITE).then(|| dir.show(&self.denials.shown(path)));
+        let written = file.open_mode.contains(OpenMode::WRITE).then(|| path.clone());
         let may_be_database = !how.intersects(OpenFlags::TRUNCATE | OpenFlags::EXCLUSIVE);
-        let lock = if may_be_database { self.gate.locks.take(file, size, &self.gate.threads).await? } else { None };
+        let lock =
+            if may_be_database { self.gate.locks.take(file, path, size, &self.gate.threads).await? } else { None };
         self.gate.opened_granted_file(fd.rep(), written, lock);
         Ok(())
     }
@@ -244,6 +248,9 @@ impl HostDescriptor for Files<'_> {
         if let Some(meter) = self.gate.meter(fd.rep()) {
             meter.resize(size).map_err(FsError::trap)?;
         }
+        if let Some(file) = self.gate.outer_file(fd.rep()) {
+            file.is_lost &= size > 0;
+        }
         self.gate.threads.scope(self.inner.set_size(fd, size)).await
     }
 
@@ -258,6 +265,7 @@ impl HostDescriptor for Files<'_> {
 
     async fn read(&mut self, fd: Fd, len: Filesize, offset: Filesize) -> FsResult<(Vec<u8>, bool)> {
         self.check_not_virtual(&fd)?;
+        self.refuse_lost_contents(fd.rep())?;
         self.gate.threads.scope(self.inner.read(fd, len, offset)).await
     }
 
@@ -375,7 +383,7 @@ impl HostDescriptor for Files<'_> {
         if let Ok(file) = &opened {
             let size = if how.contains(OpenFlags::TRUNCATE) { 0 } else { size.unwrap_or(0) };
             self.gate.opened(rep, file.rep(), size);
-            self.note_granted_file(rep, &path, file, size, how).await?;
+            self.note_file(rep, &path, file, size, how).await?;
         }
         self.record_if_denied(access, &[(rep, &path)], opened)
     }
@@ -425,6 +433,7 @@ impl HostDescriptor for Files<'_> {
 
     fn read_via_stream(&mut self, fd: Fd, offset: Filesize) -> FsResult<Resource<DynInputStream>> {
         self.check_not_virtual(&fd)?;
+        self.refuse_lost_contents(fd.rep())?;
         let Descriptor::File(file) = self.inner.table.get(&fd)? else { return Err(ErrorCode::IsDirectory.into()) };
         if let Some(appending) = self.gate.appending(fd.rep()) {
             appending.read(offset, file.open_mode.contains(OpenMode::WRITE)).map_err(FsError::trap)?;

@@ -1,8 +1,8 @@
 //! The file system state of one instance, shared by all versions of WASI.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::io;
-use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -14,11 +14,12 @@ use wasmtime_wasi::filesystem::{Dir, OpenMode};
 use super::append::Appending;
 use super::builtin::Builtin;
 use super::database_lock::{DatabaseLock, DatabaseLocks};
+use super::inode::Inode;
 use super::open_dir::OpenDir;
 use super::position::{Direction, LastStream, Place, Position};
-use super::step_files::StepFiles;
 use super::system::{NoSystemFile, SystemFile};
 use super::tmp::{TMP, TmpDir, TmpDirs};
+use super::tmp_history::{OuterFile, TmpHistory};
 use super::zones::Zones;
 use crate::limits::Limits;
 use crate::limits::disk::{Disk, Disks};
@@ -62,26 +63,8 @@ pub(crate) struct FileGate {
     readers: Arc<()>,
     /// The attempt's `/tmp`, or `None` until the guest uses it.
     tmp: Option<TmpDir>,
-    pub(crate) step_files: StepFiles,
+    pub(crate) tmp_history: TmpHistory,
     pub(super) locks: DatabaseLocks,
-}
-
-/// Identifies a file or directory on the host, whatever its path.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Inode {
-    device: u64,
-    number: u64,
-}
-
-impl Inode {
-    /// Follows symbolic links. This may block on the file system.
-    pub(crate) fn at(path: &Path) -> io::Result<Self> {
-        Ok(Self::of(&path.metadata()?))
-    }
-
-    pub(super) fn of(metadata: &std::fs::Metadata) -> Self {
-        Self { device: metadata.dev(), number: metadata.ino() }
-    }
 }
 
 /// What the gate knows about an open file or directory.
@@ -99,6 +82,7 @@ struct OpenFile {
     /// The path of a granted file that is open for writing, as it is shown in errors.
     written: Option<String>,
     _lock: Option<Arc<DatabaseLock>>,
+    outer: Option<OuterFile>,
 }
 
 impl FileGate {
@@ -114,14 +98,14 @@ impl FileGate {
             open: BTreeMap::new(),
             readers: Arc::default(),
             tmp: None,
-            step_files: StepFiles::default(),
+            tmp_history: TmpHistory::default(),
             locks: DatabaseLocks::default(),
         }
     }
 
     /// Gives the next attempt of the instance its own `max_write`.
     pub(crate) fn start_attempt(&mut self) {
-        self.step_files = StepFiles::default();
+        self.tmp_history = TmpHistory::default();
         if let Some(budget) = &self.budget {
             budget.refill();
         }
@@ -276,9 +260,30 @@ impl FileGate {
         }
     }
 
-    /// Returns the path of a granted file that is open for writing, if there is one.
-    pub(crate) fn written_file(&self) -> Option<&str> {
-        self.open.values().find_map(|file| file.written.as_deref())
+    /// Returns the paths of the granted files that are open for writing.
+    pub(crate) fn written_files(&self) -> impl Iterator<Item = &str> {
+        self.open.values().filter_map(|file| file.written.as_deref())
+    }
+
+    /// Returns the path of a database that the guest is waiting to open, because another attempt has it open.
+    pub(crate) fn awaited_database(&self) -> Option<&str> {
+        self.locks.awaited.as_deref()
+    }
+
+    /// Records that `fd` is the regular `file` at `path` in `/tmp`.
+    pub(super) fn opened_tmp_file(&mut self, fd: u32, file: Arc<File>, path: String) {
+        if let Some(open) = self.open.get_mut(&fd) {
+            open.outer = self.tmp_history.open(file, path);
+        }
+    }
+
+    /// Returns the files in `/tmp` that the guest has opened outside steps, and not closed.
+    pub(super) fn outer_files(&mut self) -> impl Iterator<Item = &mut OuterFile> {
+        self.open.values_mut().filter_map(|file| file.outer.as_mut())
+    }
+
+    pub(super) fn outer_file(&mut self, fd: u32) -> Option<&mut OuterFile> {
+        self.open.get_mut(&fd)?.outer.as_mut()
     }
 
     /// Makes the position of the next stream of `fd` independent of the previous stream's.

@@ -5,7 +5,7 @@ mod workflow;
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::attempt::outcome::{EarlyReturn, GuestOutcome};
+use crate::attempt::outcome::EarlyReturn;
 use crate::attempt::state::Host;
 use crate::bindings::jobq::handler::context::Host as Context;
 use crate::bindings::jobq::handler::log::{Host as Log, Level};
@@ -69,7 +69,7 @@ impl Context for Host {
 
     fn withhold_result(&mut self, reason: String) -> wasmtime::Result<()> {
         let (reason, _) = self.attempt.output.secrets().redact_truncated(reason, StepLimits::MESSAGE);
-        self.attempt.withheld = Some(GuestOutcome::withheld(&reason));
+        self.attempt.withheld = Some(reason);
         Ok(())
     }
 

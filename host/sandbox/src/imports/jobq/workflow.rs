@@ -38,7 +38,7 @@ impl wit::Host for Host {
         retry: wit::Retry,
         tries: Option<u32>,
     ) -> wasmtime::Result<Option<wit::Failure>> {
-        self.files().fail_step(&name);
+        self.files().fail_step(&name).await;
         let stored = self.attempt.steps.fail(&name, failure.into(), retry.into(), tries).await?;
         Ok(stored.map(wit::Failure::from))
     }

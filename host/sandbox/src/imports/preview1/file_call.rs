@@ -175,7 +175,8 @@ impl<'a> FileCall<'a> {
             Effect::Renumber { from, to } => occupy_target(host.preview1(), from, to).await?,
             Effect::SetTimes { fd } if host.files.is_device(fd) => return Err(Errno::Perm.into()),
             Effect::List { fd } if host.builtin_dirs.is_root(fd) => {
-                if host.attempt.denials.deny_path(Access::List, ".") == Ungranted::Denied {
+                let told = host.attempt.denials.deny_path(Access::List, ".");
+                if told == Ungranted::Denied {
                     return Err(Errno::Acces.into());
                 }
             }
