@@ -88,7 +88,10 @@ const modules = {
     esbuild.onLoad({ filter: /./, namespace: 'generated' }, ({ path }) => ({ contents: generated(path), resolveDir: '.' }))
     // These implement the proposal to keep the trailing zeros of a decimal string, which Node doesn't.
     esbuild.onLoad({ filter: /intl-(numberformat|pluralrules).polyfill-force/ }, ({ path }) => ({
-      contents: readFileSync(path, 'utf8').replace(/\bstringDigitCount,\s+stringFractionDigitCount\b/g, 'stringDigitCount: 0, stringFractionDigitCount: 0'),
+      contents: readFileSync(path, 'utf8').replace(
+        /\bstringDigitCount,\s+stringFractionDigitCount\b/g,
+        'stringDigitCount: 0, stringFractionDigitCount: 0',
+      ),
     }))
     // CLDR puts a narrow no-break space before AM and PM, which Node replaces with a plain one.
     esbuild.onLoad({ filter: /intl-datetimeformat.locale-data/ }, ({ path }) => ({

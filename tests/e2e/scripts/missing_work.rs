@@ -167,7 +167,7 @@ fn an_edit_and_a_retry_say_what_they_keep() {
     project.await_wait(&id, "paid");
     command(&project, &["pause", "flow"]);
     command(&project, &["cancel", &id]);
-    project.assert_exit(&["retry", &id, "--from", "total"], 0, "it keeps the signal `approved`");
+    project.assert_exit(&["retry", &id, "--from", "total"], 0, "the signal `approved` still applies");
 }
 
 #[test]

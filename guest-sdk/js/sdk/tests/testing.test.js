@@ -34,7 +34,8 @@ test('signals are recorded once per job and name', async () => {
   const { id } = await client.enqueue('mail', 1, { key: 'k' })
   const job = { type: 'mail', key: 'k' }
   assert.deepEqual(await client.sendSignal(job, 'paid', new Date(0)), { id, name: 'paid', duplicate: false })
-  assert.equal(client.sendSignal(id, 'paid', 2, { connection: new Database(':memory:') }).duplicate, true)
+  assert.equal(client.sendSignal(id, 'paid', new Date(0), { connection: new Database(':memory:') }).duplicate, true)
+  await assert.rejects(client.sendSignal(id, 'paid', 2), { code: 'conflicting_signal' })
   await assert.rejects(client.sendSignal(id, ''), BadRequest)
   assert.deepEqual(client.signals, [{ job, name: 'paid', value: '1970-01-01T00:00:00.000Z' }])
   client.clear()

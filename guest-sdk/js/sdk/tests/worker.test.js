@@ -45,7 +45,8 @@ test('a handler decides how its attempt ends', async (t) => {
   const added = await client.enqueueMany(names.map((name) => ({ type: 'work', payload: name })))
   const [dead, notJson, retried, crash, delayed] = await Promise.all(added.map(({ id }) => ended(id)))
   assert.deepEqual([dead.status, dead.error], ['dead', 'no such customer'])
-  assert.deepEqual([notJson.status, notJson.attempts], ['dead', 1])
+  assert.deepEqual([notJson.status, notJson.attempts], ['completed', 1])
+  assert.match(notJson.error ?? '', /the result is withheld/)
   assert.deepEqual([retried.result, crash.result, delayed.result], [2, 2, 1])
   const outcomes = delayed.raw.attempts_log.map((/** @type {{ outcome: string }} */ attempt) => attempt.outcome)
   assert.deepEqual(outcomes, ['snoozed', 'completed'])
@@ -251,7 +252,6 @@ test('work that is unfinished or cannot be recorded makes the job dead at once',
     [() => () => {}, /result cannot be written as JSON: it is a function or an iterator/],
     [() => ({ sent: Promise.resolve() }), /result\.sent has the type Promise/],
     [() => fatal('returned instead of thrown'), /returned instead of thrown/],
-    [() => 'x'.repeat(2 << 20), /max_result/],
     [(ctx) => ctx.enqueue('no_such_type'), /no_such_type/],
   ]
   start(t, (payload, ctx) => cases[payload][0](ctx), { concurrency: 1 })

@@ -2,7 +2,7 @@ import asyncio
 import unittest
 from decimal import Decimal
 
-from jobq import BadRequest, EncodingError, JobKey, JobqError, KeyConflict, NewJob
+from jobq import BadRequest, ConflictingSignal, EncodingError, JobKey, JobqError, KeyConflict, NewJob
 from jobq.testing import AsyncRecordingClient, RecordedSignal, RecordingClient
 
 from .test_payloads import EXAMPLE, INVOICE
@@ -32,7 +32,8 @@ class RecordingClientTest(unittest.TestCase):
         client = RecordingClient()
         id = client.enqueue(INVOICE, EXAMPLE, key="k").id
         self.assertEqual(client.send_signal(JobKey(INVOICE, "k"), "paid", Decimal("1.10"), connection=object()).id, id)
-        self.assertTrue(client.send_signal(id, "paid").duplicate)
+        self.assertTrue(client.send_signal(id, "paid", Decimal("1.10")).duplicate)
+        self.assertRaises(ConflictingSignal, client.send_signal, id, "paid")
         self.assertRaises(BadRequest, client.send_signal, id, "")
         self.assertEqual(client.signals, [RecordedSignal(JobKey(INVOICE.name, "k"), "paid", "1.10")])
         client.clear()

@@ -58,7 +58,8 @@ class WorkerTest(DaemonTest):
         ids = {name: self.client.enqueue("work", name).id for name in ("fatal", "not JSON", "retry", "crash", "snooze")}
         jobs = {name: self.ended(id) for name, id in ids.items()}
         self.assertEqual((jobs["fatal"].status, jobs["fatal"].error), ("dead", "no such customer"))
-        self.assertEqual((jobs["not JSON"].status, jobs["not JSON"].attempts), ("dead", 1))
+        self.assertEqual((jobs["not JSON"].status, jobs["not JSON"].attempts), ("completed", 1))
+        self.assertIn("the result is withheld", jobs["not JSON"].error or "")
         self.assertEqual([jobs[name].result for name in ("retry", "crash", "snooze")], [2, 2, 1])
         self.assertEqual(
             [attempt["outcome"] for attempt in jobs["snooze"].raw["attempts_log"]], ["snoozed", "completed"]

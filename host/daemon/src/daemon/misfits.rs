@@ -1,4 +1,4 @@
-//! Warns as soon as a plugin file serves whose typed export a schedule or a waiting job doesn't fit.
+//! Warns when a plugin's typed export doesn't fit the payload of a schedule or a waiting job.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

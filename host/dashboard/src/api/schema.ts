@@ -188,6 +188,8 @@ export interface components {
             error: string | null;
             /** @description The job's id. */
             id: string;
+            /** @description Says that a retry runs the job without a parent, or keeps a failed step. Only present if it does. */
+            note?: string | null;
             /** @description Its new state, or `deleted`; `null` if it wasn't changed. */
             status: string | null;
             /** @description Its previous state; `null` if it wasn't changed. */
@@ -242,15 +244,15 @@ export interface components {
              */
             reached: string[];
             /**
-             * @description Any JSON value, stored byte for byte, up to the type's `max_result` limit. Defaults to `null`.
+             * @description Any JSON value, stored byte for byte. It is withheld if it exceeds the type's `max_result`. Defaults to `null`.
              * @default null
              */
             result: unknown;
             /**
-             * @description The name of a secret that the result contains. Send it instead of `result`. The job completes without a result.
+             * @description Why the worker doesn't send the result, such as `it contains the secret KEY`. The job completes without one.
              * @default null
              */
-            withheld_secret: string | null;
+            withheld: string | null;
         };
         /** @description The outcome of each completion. */
         CompletionErrors: {
@@ -583,7 +585,10 @@ export interface components {
              * @description The maximum number of attempts. The job gets at least one more, even if it has already reached this number.
              */
             max_attempts?: number | null;
-            /** @description Any JSON value. Finished steps keep their results. */
+            /**
+             * @description Any JSON value. Finished steps keep their results. A different payload deletes the job's signals, and is refused
+             *     once the handler has received one.
+             */
             payload?: unknown;
             /**
              * Format: int16
@@ -803,7 +808,7 @@ export interface components {
             priority: number;
             /** @description The progress that the latest attempt reported. */
             progress: components["schemas"]["Progress"] | null;
-            /** @description The result, exactly as the handler returned it. A result that contains a secret is withheld, and `error` says so. */
+            /** @description The result, exactly as the handler returned it. A result that can't be stored is withheld, and `error` says so. */
             result: string | null;
             /** @description When the job is or was due. */
             scheduled_at: components["schemas"]["Instant"];
@@ -892,7 +897,7 @@ export interface components {
             priority: number;
             /** @description The progress that the latest attempt reported. */
             progress: components["schemas"]["Progress"] | null;
-            /** @description The result, exactly as the handler returned it. A result that contains a secret is withheld, and `error` says so. */
+            /** @description The result, exactly as the handler returned it. A result that can't be stored is withheld, and `error` says so. */
             result: string | null;
             /** @description When the job is or was due. */
             scheduled_at: components["schemas"]["Instant"];
@@ -1052,7 +1057,7 @@ export interface components {
         JobResult: {
             /** @description The job's full id or, if there is no such job, the id in the request. */
             id: string;
-            /** @description Says that a retry won't run one of its failed steps again; otherwise `null`. */
+            /** @description Says that a retry runs the job without a parent, or keeps a failed step; otherwise `null`. */
             note: string | null;
             /** @description Why it wasn't changed; `null` if it was. */
             refusal: components["schemas"]["JobRefusal"] | null;
@@ -1774,6 +1779,8 @@ export interface components {
             name: string;
             /** @description The step that contains it. */
             parent: string | null;
+            /** @description What it has changed in `/tmp`, in the sandbox's own format; `null` if nothing. */
+            tmp_files: string | null;
             /**
              * Format: uint32
              * @description The place of its outcome in the order in which the handler received outcomes.
@@ -1824,6 +1831,11 @@ export interface components {
             no_step: number;
             /**
              * Format: uint
+             * @description The number of jobs skipped because a parent that they need is dead, cancelled or deleted.
+             */
+            parent_failed: number;
+            /**
+             * Format: uint
              * @description The number of jobs retried.
              */
             retried: number;
@@ -1831,7 +1843,7 @@ export interface components {
         /** @description Options for retrying a job. By default, finished steps are not repeated. */
         RetryOptions: {
             /**
-             * @description Delete the results of all steps, so that the job starts over.
+             * @description Delete the results of all steps and the signals, so that the job starts over.
              * @default false
              */
             fresh: boolean;
@@ -1841,7 +1853,8 @@ export interface components {
              */
             from_step: string | null;
             /**
-             * @description A new payload for the job: any JSON value.
+             * @description A new payload for the job: any JSON value. A different payload deletes the job's signals, and is refused if a step
+             *     that stays has received one.
              * @default null
              */
             payload: unknown;
@@ -1999,7 +2012,7 @@ export interface components {
         };
         /** @description A signal that the job has received. */
         SentSignal: {
-            /** @description Whether the job already had a signal of this name. If so, it keeps the earlier value. */
+            /** @description Whether the job already had this signal, with the same value. */
             duplicate: boolean;
             /** @description The id of the job. */
             id: string;
@@ -2516,13 +2529,20 @@ export interface components {
              */
             retry_in_ms?: number | null;
         };
-        /** @description The order in which a job's steps have ended. */
+        /** @description The steps and waits of a job that have ended. */
         WorkHistory: {
             /** @description The names of the steps and waits that have an outcome, the earliest first. */
             names: string[];
+            /** @description Their outcomes, in the same order. Patches have none. */
+            outcomes: components["schemas"]["WorkOutcome"][];
         };
         /** @description Names a running job. */
         WorkHistoryRequest: {
+            /** @description The `lease` of the claimed job. */
+            lease: components["schemas"]["WorkLease"];
+        };
+        /** @description A report that a worker's shutdown has interrupted an attempt. */
+        WorkInterruption: {
             /** @description The `lease` of the claimed job. */
             lease: components["schemas"]["WorkLease"];
         };
@@ -2592,6 +2612,19 @@ export interface components {
             /** @description The lines to append. They are stored up to the type's `max_log` limit. */
             lines: components["schemas"]["WorkLine"][];
         };
+        /** @description The stored outcome of a step or a wait. */
+        WorkOutcome: {
+            /** @description The failure of a step; otherwise `null`. */
+            failure: components["schemas"]["WorkStepFailure"] | null;
+            /** @description The jobs of a wait for jobs, in the order of its `ids`. */
+            jobs: components["schemas"]["FinishedJob"][];
+            /** @description `step`, `sleep`, `signal` or `jobs`. */
+            kind: string;
+            /** @description The name of the step or wait. */
+            name: string;
+            /** @description The value of a step or a signal, as JSON text; `null` if the step has failed or the wait has timed out. */
+            value: string | null;
+        };
         /** @description A change to a workflow. */
         WorkPatch: {
             /** @description Identifies the change, in at most 122 bytes. */
@@ -2605,6 +2638,11 @@ export interface components {
              * @default []
              */
             reached: string[];
+            /**
+             * @description Whether the handler has only the new branch left. Later attempts then needn't ask. Defaults to `false`.
+             * @default false
+             */
+            retired: boolean;
         };
         /** @description A progress report for an attempt. */
         WorkProgress: {
@@ -2631,15 +2669,15 @@ export interface components {
              */
             reached: string[];
             /**
-             * @description Any JSON value, stored byte for byte, up to the type's `max_result` limit. Defaults to `null`.
+             * @description Any JSON value, stored byte for byte. It is withheld if it exceeds the type's `max_result`. Defaults to `null`.
              * @default null
              */
             result: unknown;
             /**
-             * @description The name of a secret that the result contains. Send it instead of `result`. The job completes without a result.
+             * @description Why the worker doesn't send the result, such as `it contains the secret KEY`. The job completes without one.
              * @default null
              */
-            withheld_secret: string | null;
+            withheld: string | null;
         };
         /** @description A batch of successful attempts. */
         WorkResults: {
@@ -2920,11 +2958,13 @@ export type WorkAbort = components['schemas']['WorkAbort'];
 export type WorkFailure = components['schemas']['WorkFailure'];
 export type WorkHistory = components['schemas']['WorkHistory'];
 export type WorkHistoryRequest = components['schemas']['WorkHistoryRequest'];
+export type WorkInterruption = components['schemas']['WorkInterruption'];
 export type WorkJob = components['schemas']['WorkJob'];
 export type WorkJobs = components['schemas']['WorkJobs'];
 export type WorkLease = components['schemas']['WorkLease'];
 export type WorkLine = components['schemas']['WorkLine'];
 export type WorkLog = components['schemas']['WorkLog'];
+export type WorkOutcome = components['schemas']['WorkOutcome'];
 export type WorkPatch = components['schemas']['WorkPatch'];
 export type WorkProgress = components['schemas']['WorkProgress'];
 export type WorkResult = components['schemas']['WorkResult'];

@@ -188,8 +188,8 @@ impl RetryPolicy {
 /// Returns the error of a job that [may not be repeated](RetryPolicy::may_repeat) after the interruption `cause`.
 pub fn not_repeated(cause: &str) -> String {
     format!(
-        "lost: {cause}. The job may have had its effects, and its `max_attempts` or `dead_on` forbids a repeat. If it \
-         had none, `jobq retry ID` runs it again"
+        "lost: {cause}. The job's `max_attempts` or `dead_on` forbids another attempt. Check what it has already done, \
+         and run `jobq retry ID` if that is safe"
     )
 }
 

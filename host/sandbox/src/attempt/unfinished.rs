@@ -19,8 +19,8 @@ pub(super) async fn finish(host: &mut Host, outcome: &GuestOutcome) -> Result<()
     }
     if is_cut_short && let Some(path) = host.buffered_file() {
         return Err(GuestOutcome::Fatal(format!(
-            "the job would be suspended while {path} is open for writing, so what the handler has buffered would be \
-             lost; close the file, or commit its transaction, inside the step that writes it"
+            "cannot suspend the job while {path} is open for writing, because buffered data would be lost; close the \
+             file, or commit its transaction, inside the step that writes it"
         )));
     }
 

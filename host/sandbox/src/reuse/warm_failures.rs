@@ -69,8 +69,8 @@ impl WarmFailures {
                 let jobs = &mut self.0[index].jobs;
                 jobs.push(attempt.id.to_owned());
                 let reason = format!(
-                    "instances of this version of `{job_type}` are no longer reused, because jobs {} each failed in an \
-                     instance that one job had used. Check that the handler doesn't close or change something that its \
+                    "instances of this version of `{job_type}` are no longer reused, because jobs {} each failed as the \
+                     second job of an instance. Check that the handler doesn't close or change something that its \
                      top-level code creates. Reuse resumes if one of them fails in a fresh instance too",
                     jobs.join(" and ")
                 );

@@ -18,7 +18,7 @@ export class GracePeriod {
   end
   #earlierEvents = events.count
 
-  /** Whether a timer is about to fire, or a conversation that has gone on during this period is waiting for its peer. */
+  /** Whether a timer is due within this period, or a write made during it still awaits a reply. */
   hasWork() {
     const timer = timers.find((each) => each.hasRef() && !each.repeats && !isLeftOver(each.context))
     const isTalking = watchers.size > 0 && watchers.values().some((each) => each.awaitsReplySince(this.#earlierEvents))

@@ -17,7 +17,7 @@ export class Watcher {
   isTransfer = true
   /** Whether the handler has written to the connection outside steps, and has had no answer since. */
   isHandlerWaiting = () => false
-  /** Whether the connection was written to after more than this many `events`, and has had no answer since. */
+  /** Whether the connection awaits a reply to a write made after `events.count` passed this count. */
   awaitsReplySince = (_count) => false
 
   /** @param {() => boolean} hasRef whether anything may be waiting for it */

@@ -1,4 +1,4 @@
-// Runs one attempt: the handler, its running steps, and then the requests, writes and timers that it has left unfinished.
+// Runs one attempt: the handler, its running steps, and then the requests, writes and timers that it has left.
 
 import { attempt, reuse } from '#native'
 import { fatal, Misuse, retry, thrownAnswer } from '#sdk/handler/answers.js'

@@ -81,7 +81,7 @@ export class FakeStore {
   checkRetraced(action, parent) {
     const missed = this.#findUnreached(parent)
     if (missed === undefined) return
-    const remedy = missed.startsWith('patch:') ? '; restore the call of `patched`, or call `retirePatch` in its place' : ''
+    const remedy = missed.startsWith('patch:') ? '; restore `patched`, or call `retirePatch` in its place' : ''
     this.#diverge(`it ${action} without reaching \`${missed}\`${remedy}`)
   }
 
@@ -132,7 +132,9 @@ export class FakeStore {
     this.#unreached.delete(marker)
     const isRecorded = marker in this.steps || retired in this.steps
     const isNew = !isRecorded && this.#findUnreached(parent) === undefined
-    if (isNew) this.#record(isRetired ? retired : marker, { value: true, turn: this.#nextTurn(), ...(parent && { parent }) })
+    if (isNew) {
+      this.#record(isRetired ? retired : marker, { value: true, turn: this.#nextTurn(), ...(parent && { parent }) })
+    }
     this.#patches.set(id, isRecorded || isNew)
     return isRecorded || isNew
   }

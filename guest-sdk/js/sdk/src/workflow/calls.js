@@ -10,12 +10,11 @@ import { AsyncResource } from 'node:async_hooks'
  * @extends {Promise<any>}
  */
 class WatchedPromise extends Promise {
-  /** @type {(onValue: unknown) => void} */
   onAwait = () => {}
 
   /** @type {Promise<any>['then']} */
   then(onValue, onError) {
-    this.onAwait(onValue)
+    this.onAwait()
     return super.then(onValue, onError)
   }
 
@@ -27,8 +26,6 @@ class WatchedPromise extends Promise {
 export class Call {
   /** Whether anything has awaited the promise, or combined it with others. */
   isAwaited = false
-  /** The callback that was last passed to its `then`. @type {unknown} */
-  continuation
   /** Called whenever that happens. */
   onAwait = () => {}
   /** @type {(value: unknown) => void} */
@@ -49,9 +46,8 @@ export class Call {
     })
     // A step may fail while the handler is still awaiting another one. That isn't an unhandled rejection.
     promise.catch(() => {})
-    promise.onAwait = (onValue) => {
+    promise.onAwait = () => {
       this.isAwaited = true
-      this.continuation = onValue
       this.onAwait()
     }
     /** @type {Promise<any>} */

@@ -42,11 +42,11 @@ export class FailedChildren {
    * @param {Set<string>} history the names that earlier attempts have stored
    */
   findUnchecked(history) {
-    const wait = this.#waits.find(({ used, checkedBy, marker }) => used && !checkedBy && !history.has(`retired:${marker}`))
+    const wait = this.#waits.find((each) => each.used && !each.checkedBy && !history.has(`retired:${each.marker}`))
     return wait?.used && uncheckedResult(wait.used, wait.name)
   }
 
-  /** Returns the markers to store as retired patches, because a replay skips the step that has checked the jobs. */
+  /** Returns the markers of the waits that a step has checked. A replay skips it, so they are stored as retired patches. */
   takeMarkers() {
     const markers = this.#waits.filter((wait) => wait.checkedBy === 'step').map((wait) => wait.marker)
     this.#waits = this.#waits.filter((wait) => wait.checkedBy === undefined)

@@ -29,7 +29,7 @@ export const notAwaited = (name, moment) =>
 
 /** @type {(name: string, moment: string) => string} */
 export const abandoned = (name, moment) =>
-  `\`${name}\` hadn't begun when ${moment}; await the function that calls it, and use \`for … of\` or ` +
+  `step \`${name}\` hadn't begun when ${moment}; await the function that calls it, and use \`for … of\` or ` +
   '`Promise.all` instead of `forEach(async …)`'
 
 /** @type {(job: import('../handler/types.js').FinishedJob, wait: string) => string} */

@@ -1,6 +1,6 @@
 // The code that can call steps: the handler, and each try of a step.
 
-import { Patch, Step, Wait } from './calls.js'
+import { Patch, Step } from './calls.js'
 
 /** @import { Call } from './calls.js' */
 
@@ -17,8 +17,6 @@ export class Scope {
   hasEnded = false
   /** Whether this code's latest outcome may have decided a race against a step, or ended a `Promise.all`. */
   mayHaveRaced = false
-  /** How many calls this code had made when it got its latest outcome. */
-  #earlierCalls = 0
 
   /** @param {Call} call */
   add(call) {
@@ -54,15 +52,13 @@ export class Scope {
    */
   noteOutcome(isFailure) {
     this.mayHaveRaced = isFailure || this.pending.values().some((call) => call instanceof Step)
-    this.#earlierCalls = this.calls.length
   }
 
-  /** Returns a step or a wait that hasn't begun, and can't have lost a race, so nothing awaits its caller. */
+  /** Returns a step that hasn't begun, and can't have lost a race. Only a function that nothing awaits has one. */
   findAbandoned() {
     // A limiter may start its next task just as the race ends.
     if (this.mayHaveRaced) return undefined
-    const step = this.pending.values().find((call) => call instanceof Step && !call.currentTry && !call.isInBackoff)
-    return step ?? this.calls.slice(this.#earlierCalls).find((call) => call instanceof Wait && blocksFunction(call))
+    return this.pending.values().find((call) => call instanceof Step && !call.currentTry && !call.isInBackoff)
   }
 
   /** Whether one of its steps has begun a try that can end without a backoff. */
@@ -103,10 +99,3 @@ export class Try extends Scope {
     return this.isClosed && this.outcome !== undefined && 'json' in this.outcome
   }
 }
-
-/**
- * Whether `await` has stopped a function at this call. A wait that is only prepared for races has a callback of the
- * handler's own instead.
- * @param {Call} call
- */
-const blocksFunction = ({ continuation }) => /\[native code]\s*}$/.test(String(continuation))

@@ -226,14 +226,14 @@ export class Workflow {
     } else {
       if (!(call instanceof Patch)) this.#reach(call)
       if (!scope.hasEnded) this.#scheduler.add(call)
-      else if (scope === this.#handler && this.#hasReturned) this.#refuseLateCall(call)
+      else if (call instanceof Step && scope === this.#handler && this.#hasReturned) this.#refuseLateStep(call)
     }
     return call.promise
   }
 
-  /** @param {Call} call that was made after the handler had returned */
-  #refuseLateCall(call) {
-    if (!this.#handler.mayHaveRaced) this.abort(mistakes.abandoned(call.name, 'the handler returned'))
+  /** @param {Step} step that was called after the handler had returned */
+  #refuseLateStep(step) {
+    if (!this.#handler.mayHaveRaced) this.abort(mistakes.abandoned(step.name, 'the handler returned'))
   }
 
   /**

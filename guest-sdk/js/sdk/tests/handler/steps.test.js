@@ -85,13 +85,6 @@ test('a step in a function that nothing awaits is fatal', async () => {
   }
 })
 
-test('a wait in a function that nothing awaits is fatal, unlike one that is prepared for a race', async () => {
-  const { tag, val } = await run(async (ctx) => ['a'].forEach(async (name) => await ctx.sleep(name, '1h')))
-  assert.equal(tag, 'fatal')
-  assert.match(val, /`a` hadn't begun/)
-  assert.equal((await run(async (ctx) => void ctx.sleep('a', '1h').then(() => 'late'))).tag, 'completed')
-})
-
 test('a later attempt is one of the same job', () => {
   assert.equal(fake({ after: fake({ jobId: 'j' }) }).stepKey('pay'), 'j:pay')
 })

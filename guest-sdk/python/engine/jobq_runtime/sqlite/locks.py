@@ -2,7 +2,7 @@
 
 WASI has no file locks. SQLite makes up for that with a directory named `DATABASE.lock`, which other programs ignore and
 which an interrupted attempt leaves behind. That is safe only in /tmp. Elsewhere, the handler has to turn locking off,
-with SQLite's own URI parameter, and thereby declares that no other program uses the file. The host makes jobs take turns.
+with SQLite's own URI parameter, and thereby declares that no other program uses the file. Jobs take turns.
 """
 
 import errno

@@ -49,7 +49,7 @@ class FailedChildren:
         return [wait for wait in self._waits if wait.problem and not wait.is_checked]
 
     def take_markers(self) -> list[str]:
-        """Returns the markers to store as retired patches, because a replay skips the step that has checked the jobs."""
+        """Returns the markers of the waits that a step has checked, to store as retired patches for the replay."""
         markers = [wait.marker for wait in self._waits if wait.is_checked_by_step]
         self._waits = [wait for wait in self._waits if not wait.is_checked]
         return markers

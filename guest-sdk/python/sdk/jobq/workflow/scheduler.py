@@ -40,8 +40,6 @@ class Scheduler:
         self._has_handler_returned = False
         # Whether the handler's latest outcome may have decided a race against a step, or ended a `gather`.
         self._may_have_raced = False
-        # The waits that have blocked a function since that outcome.
-        self._unraced_waits: list[Request[Wait]] = []
         self._task: asyncio.Task[None] | None = None
         self._pause: asyncio.Future[None] | None = None
 
@@ -56,29 +54,24 @@ class Scheduler:
             # The work unwinds in its own task, so the caller sees the cancellation at once, as it does in a replay.
             self._tries.cancel(request)
 
-    async def wait(self, wait: Wait, parent: Try | None, blocks_function: bool = False) -> Any:
-        """Returns the host's `Over`. `blocks_function` says whether more of the handler's code follows in this task."""
+    async def wait(self, wait: Wait, parent: Try | None) -> Any:
+        """Returns the host's `Over`."""
         self._poll_at = 0
-        request = Request(wait, parent)
-        if blocks_function:
-            self._refuse_abandoned(wait.name)
-            self._unraced_waits.append(request)
-        return await self._await_answer(request, self._waits)
+        return await self._await_answer(Request(wait, parent), self._waits)
 
     def check_accepted(self, subject: Step | Wait | None, parent: Try | None) -> None:
         """Cancels the calling task if the handler or the step that it belongs to has ended."""
-        if isinstance(subject, Step) and parent is None:
-            self._refuse_abandoned(subject.name)
+        if isinstance(subject, Step):
+            self._refuse_abandoned(subject)
         if not self._accepts_requests(parent):
             raise asyncio.CancelledError
 
     def note_return(self) -> None:
-        """Raises if the handler has returned before a step or a wait of a task that nothing awaits."""
+        """Raises if the handler has returned before a step of a task that nothing awaits."""
         self._has_handler_returned = True
-        requests: list[Request[Any]] = [*self._unbegun, *self._unraced_waits]
-        for request in requests:
-            if request.parent is None and not request.answer.done():
-                self._refuse_abandoned(request.subject.name)
+        for request in self._unbegun:
+            if not request.answer.done():
+                self._refuse_abandoned(request.subject)
 
     def pending_name(self) -> str | None:
         """Returns the name of a step or wait that the handler awaits outside steps."""
@@ -131,10 +124,10 @@ class Scheduler:
     def _accepts_requests(self, parent: Try | None) -> bool:
         return not self._has_handler_ended if parent is None else parent.accepts_steps()
 
-    def _refuse_abandoned(self, name: str) -> None:
+    def _refuse_abandoned(self, step: Step) -> None:
         # A semaphore may start its next task just as the race ends.
-        if self._has_handler_returned and not self._may_have_raced:
-            problem = f"`{name}` hadn't begun when the handler returned"
+        if step.parent is None and self._has_handler_returned and not self._may_have_raced:
+            problem = f"step `{step.name}` hadn't begun when the handler returned"
             raise self._journal.abort(f"{problem}; await the task that calls it, or cancel that task")
 
     def _note_answer(self, request: Request[Any], answer: object) -> None:
@@ -143,7 +136,6 @@ class Scheduler:
             has_rival = any(other is not request for other in (*self._steps, *backoffs))
             is_failure = isinstance(answer, Outcome) and not isinstance(answer.stored, str)
             self._may_have_raced = has_rival or is_failure
-            self._unraced_waits.clear()
 
     def _requests(self) -> list[Request[Any]]:
         return [*self._steps, *self._waits]

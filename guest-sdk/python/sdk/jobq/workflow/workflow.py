@@ -138,7 +138,7 @@ class Workflow:
 
     def async_wait(self, wait: Wait) -> Coroutine[Any, Any, Any]:
         self._reach_wait(wait)
-        return self._unawaited_waits.add(wait.name, self._await_wait(wait, asyncio.current_task()))
+        return self._unawaited_waits.add(wait.name, self._await_wait(wait))
 
     async def _handle(self, handler: Callable[[], Awaitable[T]]) -> Callable[[], T]:
         """Returns a function that returns or raises what the handler did. `SystemExit` would otherwise end the loop."""
@@ -160,11 +160,10 @@ class Workflow:
             await self._scheduler.wait(Wait(step.name, backoff=True), step.parent)
         return outcome.value_for(step)
 
-    async def _await_wait(self, wait: Wait, caller: asyncio.Task[Any] | None) -> Any:
+    async def _await_wait(self, wait: Wait) -> Any:
         self._refuse_wait_in_step(wait)
         try:
-            # A wait that is a task of its own may just be prepared for races.
-            over = await self._scheduler.wait(wait, None, blocks_function=asyncio.current_task() is caller)
+            over = await self._scheduler.wait(wait, None)
         except asyncio.CancelledError:
             self._journal.release(wait.name)
             raise

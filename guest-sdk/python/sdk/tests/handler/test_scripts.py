@@ -38,7 +38,11 @@ class Handler:
         self.answers.append(f"ran {call['name']}")
         self.perform(call.get("calls", []))
         ids = [self.ctx.enqueue("child", None) for _ in range(call["children"])]
-        thrown = {"retry_after": RetryAfter("later", seconds=3600), "snooze": Snooze(seconds=3600), "fatal": Fatal("never")}
+        thrown = {
+            "retry_after": RetryAfter("later", seconds=3600),
+            "snooze": Snooze(seconds=3600),
+            "fatal": Fatal("never"),
+        }
         if "throws" in call:
             raise thrown[call["throws"]]
         return ids

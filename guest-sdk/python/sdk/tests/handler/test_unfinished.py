@@ -85,16 +85,6 @@ class EndTest(unittest.TestCase):
 
         self.assertRaisesRegex(Fatal, "`a` hadn't begun", FakeContext().run, handle, None)
 
-    def test_a_wait_in_a_task_that_nothing_awaits_is_fatal(self):
-        async def handle(_, ctx):
-            async def remind():
-                await ctx.sleep("a", "1h")
-
-            self.task = asyncio.create_task(remind())
-            await asyncio.sleep(0)
-
-        self.assertRaisesRegex(Fatal, "`a` hadn't begun", FakeContext().run, handle, None)
-
     def test_a_result_that_cannot_be_stored_is_withheld(self):
         ctx = FakeContext()
         with self.assertLogs("jobq") as logs:

@@ -39,7 +39,7 @@ pub(crate) async fn note(
 fn kept_signal(steps: &[StepRecord], signals: &[SignalRecord]) -> Option<String> {
     let signal = signals.iter().find(|signal| steps.iter().all(|step| step.name != signal.name))?;
     Some(format!(
-        "it keeps the signal `{}`, even if the repeated steps give other values; only a fresh retry deletes signals",
+        "the signal `{}` still applies, even if the repeated steps return other values; a fresh retry deletes it",
         cell(&signal.name, 128)
     ))
 }

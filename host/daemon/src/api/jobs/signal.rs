@@ -111,8 +111,7 @@ fn explain(id: &Id, name: String, delivery: Delivery) -> Result<SentSignal, Refu
 pub(super) fn signalled(id: &Id, name: Option<&str>) -> Failure {
     let signal =
         name.map_or_else(|| "a signal".to_owned(), |name| format!("the signal `{}`", cell(name, Signal::MAX_NAME)));
-    let message =
-        format!("the payload of job {id} cannot change, because it has received {signal} for its current one");
+    let message = format!("cannot change the payload of job {id}, because its handler has received {signal}");
     let hint = "cancel it and enqueue a new job; over HTTP, a retry can take a payload with `fresh` or `from_step`";
     Failure::new(Code::Conflict, message).hint(hint)
 }

@@ -44,8 +44,8 @@ pub(crate) struct RetryOptions {
     fresh: bool,
     /// Delete the results of this step and of every step that began after it.
     from_step: Option<String>,
-    /// A new payload for the job: any JSON value. A different payload deletes the job's signals, and is refused if a step
-    /// that stays has received one.
+    /// A new payload for the job: any JSON value. A different payload deletes the job's signals, and is refused if the
+    /// retry keeps a wait that has received one.
     #[serde(deserialize_with = "deserialize_some")]
     #[schemars(with = "serde_json::Value")]
     payload: Option<Box<RawValue>>,
