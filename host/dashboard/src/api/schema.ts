@@ -1853,8 +1853,8 @@ export interface components {
              */
             from_step: string | null;
             /**
-             * @description A new payload for the job: any JSON value. A different payload deletes the job's signals, and is refused if a step
-             *     that stays has received one.
+             * @description A new payload for the job: any JSON value. A different payload deletes the job's signals, and is refused if the
+             *     retry keeps a wait that has received one.
              * @default null
              */
             payload: unknown;

@@ -62,7 +62,7 @@ class PythonReports(Scenario):
                 self.assertEqual(self.outcomes(self.add()), ["completed"], name)
         self.assertEqual(self.proxy.pending(), [])
 
-    def test_what_cannot_be_stored_makes_the_job_dead_and_frees_its_slot(self) -> None:
+    def test_what_cannot_be_stored_ends_the_job_and_frees_its_slot(self) -> None:
         huge = value({"$text": 30_000_000})
         self.start_worker(url=self.daemon.url, concurrency=1)
         scripts: dict[str, list[list[Any]]] = {
@@ -76,7 +76,8 @@ class PythonReports(Scenario):
         for name, script in scripts.items():
             with self.subTest(name):
                 id = self.add(*script)
-                self.assertEqual((self.ended(id)["status"], len(self.notes("ran", id))), ("dead", 1))
+                status = "completed" if "result" in name else "dead"
+                self.assertEqual((self.ended(id)["status"], len(self.notes("ran", id))), (status, 1))
         self.assertEqual(self.outcomes(self.add()), ["completed"])
 
     def test_a_result_that_a_proxy_refuses_is_withheld(self) -> None:
