@@ -31,6 +31,9 @@ pub fn retry_detail(was: Status, steps: &DropSteps) -> String {
     }
 }
 
+/// The author of what an enqueue changes. Enqueues are written together, so their callers aren't known.
+pub const REPLACEMENT: &str = "a replacement";
+
 /// Describes the deletion of a job's signals, because it has a new payload or starts over.
 pub fn dropped_signals_detail(mut names: Vec<String>) -> String {
     names.sort();

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::collections::HashMap;
 
+use jobq_queue::model::manual_change::REPLACEMENT;
 use jobq_queue::policy::replace::{self, Replacement, cycle_refusal, superseded_error};
 use jobq_queue::{
     AttemptRules, CancelledBy, Crashes, Dependency, Due, Enqueued, Id, Job, JobRef, Key, Lease, NewJob, OnDuplicate,
-    Status, StoreError, Timestamp, WriteContext,
+    Status, StoreError, Timestamp,
 };
 
 use crate::history::{History, Row};
@@ -233,7 +234,7 @@ impl Table {
                     self.disown(old, now);
                 }
                 if !new.payload.is_same(&holder.payload) {
-                    self.change(old, |row| row.delete_signals(&WriteContext::local().author, now));
+                    self.change(old, |row| row.delete_signals(REPLACEMENT, now));
                 }
                 let Job { id, created_at, blocked, lease, worker, enqueued_by, .. } = self.rows[&old].job.clone();
                 let job = Job {

@@ -33,7 +33,11 @@ const QUEUE: JobRef = JobRef::from_seq(0);
 const KEPT_FOR_QUEUE: usize = 10_000;
 
 pub(crate) async fn add(tx: &dyn Tx, job: JobRef, action: &str, detail: &str) -> Result<()> {
-    add_rows(tx, job, action, &[AnyText(detail)], ManualChange::KEPT).await
+    add_by(tx, &tx.author(), job, action, detail).await
+}
+
+pub(super) async fn add_by(tx: &dyn Tx, who: &str, job: JobRef, action: &str, detail: &str) -> Result<()> {
+    add_rows(tx, who, job, action, &[AnyText(detail)], ManualChange::KEPT).await
 }
 
 /// Records one change to the queue as a whole for each of `details`. What a tenant does isn't recorded, because it
@@ -42,7 +46,7 @@ pub(crate) async fn add_to_queue(tx: &dyn Tx, action: &str, details: &[String]) 
     if tx.author().starts_with(TenantName::TOKEN_PREFIX) {
         return Ok(());
     }
-    add_rows(tx, QUEUE, action, &column(details, |detail| AnyText(detail)), KEPT_FOR_QUEUE).await
+    add_rows(tx, &tx.author(), QUEUE, action, &column(details, |detail| AnyText(detail)), KEPT_FOR_QUEUE).await
 }
 
 /// Deletes the changes to the queue that mention one of a tenant's job types.
@@ -50,8 +54,15 @@ pub(crate) async fn erase(tx: &dyn Tx, tenant: &TenantName) -> Result<()> {
     tx.execute(ERASE, &[&format!("type {tenant}.")]).await.map(drop)
 }
 
-async fn add_rows(tx: &dyn Tx, job: JobRef, action: &str, details: &[AnyText<'_>], kept: usize) -> Result<()> {
-    tx.execute(ADD, &[&job, &tx.author(), &action, &details]).await?;
+async fn add_rows(
+    tx: &dyn Tx,
+    who: &str,
+    job: JobRef,
+    action: &str,
+    details: &[AnyText<'_>],
+    kept: usize,
+) -> Result<()> {
+    tx.execute(ADD, &[&job, &who, &action, &details]).await?;
     tx.execute(TRIM, &[&job, &kept]).await.map(drop)
 }
 

@@ -40,7 +40,7 @@ pub(crate) async fn edit(tx: &dyn Tx, id: &Id, edit: &Edit) -> Result<Edited> {
         if let Some(name) = first_replayed_signal(tx, job, id, &DropSteps::None).await? {
             return Ok(Edited::Signalled(name));
         }
-        stale_signals::delete(tx, job).await?;
+        stale_signals::delete(tx, job, &tx.author()).await?;
     }
 
     let now = tx.now();

@@ -6,6 +6,7 @@ use super::assignment::Assignment;
 use super::dependencies::{self, NewDependency};
 use super::holders::{ByKey, TypedKey, for_each_key};
 use super::{awaited, signals, stale_signals, successors};
+use crate::model::manual_change::REPLACEMENT;
 use crate::policy::replace::{self, Replacement};
 use crate::sql::{Params, Result, Row, Sql, Tx, column, sql};
 use crate::{Id, JobRef, NewJob, OnDuplicate, Timestamp};
@@ -177,7 +178,7 @@ pub(super) async fn overwrite(tx: &dyn Tx, overwrites: &[(&Holder, &NewJob)]) ->
 
     let payloads = last.iter().map(|(job, (new, _))| (*job, &new.payload)).collect();
     for job in stale_signals::among(tx, &payloads).await? {
-        stale_signals::delete(tx, job).await?;
+        stale_signals::delete(tx, job, REPLACEMENT).await?;
     }
 
     let (jobs, values): (Vec<JobRef>, Vec<(&NewJob, Timestamp)>) = last.into_iter().unzip();

@@ -93,7 +93,7 @@ async fn retry(tx: &dyn Tx, target: Option<Target>, steps: &DropSteps) -> Result
     revive::exclude_repeated(tx, job, &id, steps).await?;
     steps::drop_for_retry(tx, job, steps).await?;
     if *steps == DropSteps::All {
-        stale_signals::delete(tx, job).await?;
+        stale_signals::delete(tx, job, &tx.author()).await?;
     }
     set_aside::naming(tx, job, tx.execute_on(1, RETRY, &[&job])).await?;
     stuck::forget(tx, job).await?;

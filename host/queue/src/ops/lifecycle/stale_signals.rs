@@ -32,11 +32,11 @@ pub(super) async fn would_outdate(tx: &dyn Tx, job: JobRef, payload: Option<&Pay
     Ok(!among(tx, &BTreeMap::from([(job, payload)])).await?.is_empty())
 }
 
-/// Deletes the signals of `job`, and lists them among its changes.
-pub(super) async fn delete(tx: &dyn Tx, job: JobRef) -> Result<()> {
+/// Deletes the signals of `job`, and lists them among the changes that `who` has made.
+pub(super) async fn delete(tx: &dyn Tx, job: JobRef, who: &str) -> Result<()> {
     let names = tx.all(DELETE, &[&job], unread_signals::name).await?;
     if names.is_empty() {
         return Ok(());
     }
-    changes::add(tx, job, "edited", &dropped_signals_detail(names)).await
+    changes::add_by(tx, who, job, "edited", &dropped_signals_detail(names)).await
 }

@@ -135,6 +135,9 @@ impl Oracle {
         self.check_revivals(fact)?;
         self.hand_over_signals(&before);
         for old in &before {
+            if self.job(&old.id).is_some_and(|new| new.payload != old.payload) {
+                self.waits(&old.id).drop_signals();
+            }
             match self.job(&old.id) {
                 Some(new) => check_change(fact, old, new)?,
                 None => self.check_deletion(fact, old, &before, now)?,
@@ -203,7 +206,9 @@ impl Oracle {
             let mut waits = std::mem::take(self.waits(&holder.id));
             // If both have finished, the rows don't show which was first.
             waits.is_uncertain |= next.status.is_terminal();
-            waits.hand_over(self.waits(&next.id));
+            if next.payload == holder.payload || next.enqueued_by.as_ref() == Some(&holder.id) {
+                waits.hand_over(self.waits(&next.id));
+            }
             *self.waits(&holder.id) = waits;
         }
     }

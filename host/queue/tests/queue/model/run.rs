@@ -535,6 +535,9 @@ impl Run {
         for id in &ids {
             let kept = self.store.steps(id).await?;
             self.oracle.waits(id).keep(|name| drop_steps.is_none() || kept.iter().any(|step| step.name == *name));
+            if drop_steps == Some(3) {
+                self.oracle.waits(id).drop_signals();
+            }
             self.reopen_waits(id).await?;
         }
         Ok(Fact::Retried { ids, drops_steps: drop_steps.is_some() })

@@ -61,6 +61,13 @@ impl Waits {
         Ok(())
     }
 
+    /// Forgets the signals, because the job has a new payload or starts over. They may already have woken it.
+    pub(super) fn drop_signals(&mut self) {
+        if !std::mem::take(&mut self.delivered).is_empty() {
+            self.rescheduled();
+        }
+    }
+
     /// Moves the job's unread signals to the job that has taken over its key, except those whose names `next` has.
     pub(super) fn hand_over(&mut self, next: &mut Self) {
         self.is_uncertain |= next.is_uncertain;
