@@ -42,6 +42,10 @@ pub(super) struct Connection {
     received: Bytes,
     /// Bytes that the guest has written, but that haven't been sent yet.
     unsent: Bytes,
+    /// Whether the guest has waited for those bytes to be sent.
+    has_waited: bool,
+    /// Whether it has then closed the stream anyway, as after a write timeout. It knows that bytes may be lost.
+    pub(super) is_given_up: bool,
     receiving: Direction,
     sending: Direction,
     waiters: Waiters,
@@ -80,6 +84,8 @@ impl Connection {
             roots_bytes: 0,
             received: Bytes::new(),
             unsent: Bytes::new(),
+            has_waited: false,
+            is_given_up: false,
             receiving: Direction::Open,
             sending: Direction::Open,
             waiters: Waiters::default(),
@@ -227,8 +233,13 @@ impl Connection {
             return Err(self.sending.error());
         }
         self.unsent = bytes;
+        self.has_waited = false;
         _ = self.poll_sent();
         self.check_sending()
+    }
+
+    pub(super) fn drop_unsent(&mut self) {
+        self.sending = Direction::Closed;
     }
 
     /// Returns why sending has failed, if it has.
@@ -301,6 +312,11 @@ impl Writer {
         shared.unsent.watch(connection);
         Self(Share::of(connection))
     }
+
+    /// Returns once everything that the guest wrote has been sent, or sending has failed.
+    pub(super) async fn sent(&self) {
+        self.0.wait_for(Connection::poll_sent).await;
+    }
 }
 
 #[async_trait]
@@ -328,7 +344,8 @@ impl InputStream for Reader {
 #[async_trait]
 impl Pollable for Writer {
     async fn ready(&mut self) {
-        self.0.wait_for(Connection::poll_sent).await;
+        self.0.lock().has_waited = true;
+        self.sent().await;
     }
 }
 
@@ -353,8 +370,11 @@ impl OutputStream for Writer {
 
     /// Lets unsent bytes go on without the guest. wasmtime-wasi calls this when the guest drops the stream.
     async fn cancel(&mut self) {
-        if self.0.lock().poll_sent().is_pending() {
-            let shared = Arc::clone(&self.0.lock().shared);
+        let mut connection = self.0.lock();
+        if connection.poll_sent().is_pending() {
+            connection.is_given_up = connection.has_waited;
+            let shared = Arc::clone(&connection.shared);
+            drop(connection);
             shared.unsent.send_in_background(&self.0.connection);
         }
     }

@@ -1,12 +1,16 @@
 //! Sends the bytes that a guest has written to its connections, even after it has closed them or has returned.
 
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
-use wasmtime_wasi::p2::Pollable as _;
+use tokio::time::timeout;
 
 use super::connection::{Connection, Writer};
+
+/// How long a peer has to take the last bytes of a connection that the guest has given up on.
+const LINGER: Duration = Duration::from_secs(5);
 
 /// The connections of one instance that can have unsent bytes.
 #[derive(Default)]
@@ -57,7 +61,12 @@ impl Unsent {
     fn send(&self, connection: Arc<Mutex<Connection>>) -> impl Future<Output = ()> + use<> {
         let lost = Arc::clone(&self.lost);
         async move {
-            Writer::of(&connection).ready().await;
+            let writer = Writer::of(&connection);
+            if connection.lock().is_given_up {
+                _ = timeout(LINGER, writer.sent()).await;
+                return connection.lock().drop_unsent();
+            }
+            writer.sent().await;
             let connection = connection.lock();
             if let Some(error) = connection.send_failure() {
                 let peer = &connection.peer;

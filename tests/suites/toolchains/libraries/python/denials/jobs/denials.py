@@ -1,4 +1,4 @@
-"""Code that ignores missing files, and so completes without a grant."""
+"""Code that ignores missing files. Most of it also ignores a permission error, and so completes without a grant."""
 
 import glob
 import mimetypes
