@@ -21,6 +21,7 @@ KNOWN_FAILURES = {
     "environ_get-multiple-variables": JOB_VARIABLES,
     "environ_sizes_get-multiple-variables": JOB_VARIABLES,
     "environ_sizes_get-no-variables": JOB_VARIABLES,
+    "fopen-with-no-access": "a path outside the grants gives EACCES, so that it doesn't look missing",
     "remove_directory_trailing_slashes": "wasmtime fails it too: https://github.com/bytecodealliance/wasmtime/issues/11524",
     "sock_shutdown-invalid_fd": "the case expects descriptor 3 to be closed, and a program always has /tmp open",
 }

@@ -198,35 +198,10 @@ func (c *conn) Close() error {
 		c.reading.ready.Close()
 		c.writing.ready.Close()
 		c.input.Drop()
-		if c.hasUnsentBytes() {
-			// Dropping the stream now would block every goroutine while the host tries to send them.
-			go c.releaseWhenSent()
-		} else {
-			c.release()
-		}
+		c.output.Drop()
+		c.socket.Drop()
 		return nil
 	})
-}
-
-// hasUnsentBytes is true only after a Write that was interrupted.
-func (c *conn) hasUnsentBytes() bool {
-	room := c.output.CheckWrite()
-	if room.IsErr() && room.Err().Tag() == streams.StreamError_LastOperationFailed {
-		room.Err().LastOperationFailed().Drop()
-	}
-	return room.IsOk() && room.Ok() == 0
-}
-
-func (c *conn) releaseWhenSent() {
-	sent := poller.NewPassiveEvent(c.output.Subscribe())
-	sent.Wait(nil)
-	sent.Close()
-	c.release()
-}
-
-func (c *conn) release() {
-	c.output.Drop()
-	c.socket.Drop()
 }
 
 func (c *conn) CloseRead() error  { return c.shutdown(&c.reading, tcp.ShutdownType_Receive) }
