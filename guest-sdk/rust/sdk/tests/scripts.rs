@@ -64,9 +64,11 @@ fn replay(script: &Script) {
         for name in &attempt.signals {
             fake.send_signal(name, name);
         }
-        if attempt.cancels { for id in &children {
-            fake.cancel_job(id);
-        } }
+        if attempt.cancels {
+            for id in &children {
+                fake.cancel_job(id);
+            }
+        }
         fake = fake.started_at(UNIX_EPOCH + 2 * number * HOUR);
         if let Some(step) = &attempt.crash_in {
             fake = fake.crash_in(step);
