@@ -8,16 +8,19 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::{Buf, Bytes};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::io::ReadBuf;
+use tokio::time::timeout;
 use tokio_rustls::client::TlsStream;
 use wasmtime_wasi::p2::{InputStream, OutputStream, Pollable, StreamError, StreamResult};
 
 use super::gate::Shared;
 use super::transport::Transport;
+use super::unsent::Sender;
 use crate::grants::tcp::TcpGrant;
 use crate::imports::network::{TcpStream, TlsFailure};
 use crate::imports::open_connections::OpenConnection;
@@ -25,6 +28,9 @@ use crate::waiters::{Waiter, Waiters};
 
 /// The maximum number of bytes to read from the socket at once.
 const MAX_READ: usize = 16 << 10;
+
+/// How long a peer has to take the last bytes of a connection that the guest has given up on.
+const LINGER: Duration = Duration::from_secs(5);
 
 /// The maximum number of bytes that the guest may write at once.
 const MAX_WRITE: usize = 64 << 10;
@@ -45,7 +51,7 @@ pub(super) struct Connection {
     /// Whether the guest has waited for those bytes to be sent.
     has_waited: bool,
     /// Whether it has then closed the stream anyway, as after a write timeout. It knows that bytes may be lost.
-    pub(super) is_given_up: bool,
+    is_given_up: bool,
     receiving: Direction,
     sending: Direction,
     waiters: Waiters,
@@ -195,7 +201,7 @@ impl Connection {
     }
 
     /// Returns `Ready` once everything that the guest wrote has been sent, or sending has failed.
-    pub(super) fn poll_sent(&mut self) -> Poll<()> {
+    fn poll_sent(&mut self) -> Poll<()> {
         if !matches!(self.sending, Direction::Open | Direction::Closing) {
             return Poll::Ready(());
         }
@@ -238,15 +244,6 @@ impl Connection {
         self.check_sending()
     }
 
-    pub(super) fn drop_unsent(&mut self) {
-        self.sending = Direction::Closed;
-    }
-
-    /// Returns why sending has failed, if it has.
-    pub(super) fn send_failure(&self) -> Option<String> {
-        if let Direction::Failed(error) = &self.sending { Some(error.to_string()) } else { None }
-    }
-
     /// Fails both directions. Otherwise a read could wait for the response to bytes that were never sent, or a write for
     /// a peer that is blocked until its own bytes are read.
     fn fail_at_transfer_limit(&mut self) {
@@ -267,6 +264,28 @@ impl Connection {
 impl Drop for Connection {
     fn drop(&mut self) {
         self.shared.roots_bytes.fetch_sub(self.roots_bytes, Ordering::Relaxed);
+    }
+}
+
+#[async_trait]
+impl Sender for Mutex<Connection> {
+    fn slow_peer(&self) -> Option<String> {
+        let mut connection = self.lock();
+        connection.poll_sent().is_pending().then(|| connection.peer.to_string())
+    }
+
+    async fn finish(self: Arc<Self>) -> Result<(), String> {
+        let share = Share::of(&self);
+        let sent = share.wait_for(Connection::poll_sent);
+        if self.lock().is_given_up {
+            _ = timeout(LINGER, sent).await;
+            self.lock().sending = Direction::Closed;
+            return Ok(());
+        }
+        sent.await;
+        let connection = self.lock();
+        let Direction::Failed(error) = &connection.sending else { return Ok(()) };
+        Err(format!("the last bytes that it wrote to {} were not sent: {error}", connection.peer))
     }
 }
 
@@ -309,13 +328,8 @@ impl Reader {
 impl Writer {
     pub(super) fn of(connection: &Arc<Mutex<Connection>>) -> Self {
         let shared = Arc::clone(&connection.lock().shared);
-        shared.unsent.watch(connection);
+        shared.unsent.watch(Arc::<Mutex<Connection>>::downgrade(connection));
         Self(Share::of(connection))
-    }
-
-    /// Returns once everything that the guest wrote has been sent, or sending has failed.
-    pub(super) async fn sent(&self) {
-        self.0.wait_for(Connection::poll_sent).await;
     }
 }
 
@@ -345,7 +359,7 @@ impl InputStream for Reader {
 impl Pollable for Writer {
     async fn ready(&mut self) {
         self.0.lock().has_waited = true;
-        self.sent().await;
+        self.0.wait_for(Connection::poll_sent).await;
     }
 }
 
@@ -375,7 +389,7 @@ impl OutputStream for Writer {
             connection.is_given_up = connection.has_waited;
             let shared = Arc::clone(&connection.shared);
             drop(connection);
-            shared.unsent.send_in_background(&self.0.connection);
+            shared.unsent.send_in_background(Arc::<Mutex<Connection>>::clone(&self.0.connection));
         }
     }
 }

@@ -106,7 +106,7 @@ impl SocketGate {
 
     /// Returns a peer that hasn't been sent everything yet.
     pub(crate) fn slow_peer(&self) -> Option<String> {
-        self.shared.unsent.pending().first().map(|connection| connection.lock().peer.to_string())
+        self.shared.unsent.slow_peer()
     }
 
     /// Logs the connections that are still open. Call it when the attempt has timed out, because they may be the
