@@ -51,6 +51,53 @@ fn a_workflow_does_not_continue_while_it_has_files_in_tmp() {
     assert_eq!(result(&project, &project.enqueue("flow", "{}", &[])), "ab");
 }
 
+const OUT: &str = "dirs = [{ host = 'out', guest = '/out', write = true }]";
+
+#[test]
+fn a_replay_does_not_silently_empty_a_file_that_steps_have_written() {
+    let body = "const fs = await import('node:fs')
+        const path = `/out/${payload.name}`
+        fs.writeFileSync(path, 'header ')
+        await ctx.step('first', () => fs.appendFileSync(path, 'a'))
+        if (payload.waits) await ctx.waitForSignal('go')
+        else await ctx.step('slow', () => new Promise((resolve) => setTimeout(resolve, ctx.remainingMs() * 0.55)))
+        await ctx.step('second', () => fs.appendFileSync(path, 'b'))
+        return fs.readFileSync(path, 'utf8')";
+    let project = flow_with(&format!("{OUT}\ntimeout = '10s'"), body);
+    fs::create_dir(project.path("out")).unwrap();
+    let _daemon = project.daemon();
+    let slow = project.enqueue("flow", r#"{"name": "slow"}"#, &[]);
+    let id = project.enqueue("flow", r#"{"name": "report", "waits": true}"#, &[]);
+    project.await_wait(&id, "go");
+    command(&project, &["signal", &id, "go"]);
+    let error = error(&project, &id);
+    assert!(error.contains("/out/report is lost") && error.contains("--from first"), "{error}");
+    assert_eq!(result(&project, &slow), "header ab");
+}
+
+#[test]
+fn what_is_written_outside_steps_comes_back_in_a_replay() {
+    let body = "const fs = await import('node:fs')
+        const { finished } = await import('node:stream/promises')
+        const file = fs.createWriteStream(payload.path)
+        const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
+        const write = async (text, ms) => file.write(await ctx.step(text, () => pause(ms).then(() => text)))
+        if (payload.overlaps) await Promise.all([write('a', 0), write('b', 50), write('c', 100)])
+        else for (const text of 'abc') await write(text, 10)
+        await ctx.waitForSignal('go')
+        await finished(file.end())
+        return [...fs.readFileSync(payload.path, 'utf8')].sort().join('')";
+    let project = flow_with(OUT, body);
+    fs::create_dir(project.path("out")).unwrap();
+    let _daemon = project.daemon();
+    for (path, overlaps) in [("/out/a", false), ("/out/b", true), ("/tmp/a", false)] {
+        let id = project.enqueue("flow", &json!({ "path": path, "overlaps": overlaps }).to_string(), &[]);
+        project.await_wait(&id, "go");
+        command(&project, &["signal", &id, "go"]);
+        assert_eq!(result(&project, &id), "abc", "{path}");
+    }
+}
+
 #[test]
 fn a_denied_path_does_not_look_missing() {
     for path in ["/uploads/7", "/srv/.trash/7"] {

@@ -32,6 +32,8 @@ class WorkflowHost:
 
     async def begin(self, step: Step) -> Try | Outcome | None:
         lost_work.check()
+        # Otherwise the host would take what was written outside steps for this step's work.
+        unclosed.flush()
         match workflow.begin(printable(step.name), parent_name(step.parent), step.once):
             case workflow.StepState_Open(earlier):
                 return Try(step, earlier)

@@ -1773,14 +1773,14 @@ export interface components {
              * @description The number of those tries that failed.
              */
             failures: number;
+            /** @description Its changes to files that don't outlast an attempt, in the sandbox's own format; `null` if none. */
+            file_changes: string | null;
             /** @description Whether it is a sleep, or a wait for a signal or for jobs. */
             is_wait: boolean;
             /** @description The name of the step. */
             name: string;
             /** @description The step that contains it. */
             parent: string | null;
-            /** @description What it has changed in `/tmp`, in the sandbox's own format; `null` if nothing. */
-            tmp_files: string | null;
             /**
              * Format: uint32
              * @description The place of its outcome in the order in which the handler received outcomes.

@@ -89,8 +89,8 @@ pub struct StoredStep {
     pub value: Option<Vec<u8>>,
     /// The [details](StepFail::details) of the step's error.
     pub details: Option<String>,
-    /// The [temporary files](StepFinish::tmp_files) of a finished step.
-    pub tmp_files: Option<String>,
+    /// The [changes to files](StepFinish::file_changes) of a finished step.
+    pub file_changes: Option<String>,
 }
 
 /// A request to begin a try of a step.
@@ -119,8 +119,8 @@ pub struct StepFinish {
     pub name: String,
     /// The step's value, which later attempts get instead of running the step.
     pub value: Vec<u8>,
-    /// Describes what the step has left in its attempt's temporary directory. The store doesn't interpret it.
-    pub tmp_files: Option<String>,
+    /// Describes the step's changes to files that don't outlast an attempt. The store doesn't interpret it.
+    pub file_changes: Option<String>,
     /// Jobs to enqueue in the same transaction, unless the step was already finished. A follow-up with the running
     /// job's own type and unique key takes over that key, and waits until the running job has finished.
     pub follow_ups: Vec<NewJob>,

@@ -258,7 +258,8 @@ impl Host {
         };
         // An interruption would end a job that is in its last attempt, even if its files are only leftovers.
         let needs_tmp = self.files.tmp_history.may_be_needed() && !self.attempt.is_last;
-        Standing { spent, is_warm: *is_warm, would_lose_files: needs_tmp || self.buffered_file().is_some() }
+        let would_lose_files = needs_tmp || self.files.emptied.has_written() || self.buffered_file().is_some();
+        Standing { spent, is_warm: *is_warm, would_lose_files }
     }
 
     /// Returns the path of a granted file for which the guest may hold unwritten bytes. The engine of a script writes

@@ -39,8 +39,8 @@ pub struct MemoryStep {
     pub turn: Option<u32>,
     /// When a sleep ends, in milliseconds since the Unix epoch.
     pub wake_up_ms: Option<u64>,
-    /// What the step has changed in `/tmp`.
-    pub tmp_files: Option<String>,
+    /// See [`RecordedStep::file_changes`].
+    pub file_changes: Option<String>,
 }
 
 impl MemoryStep {
@@ -62,7 +62,7 @@ impl MemoryStep {
             turn: self.turn,
             was_interrupted: self.begun > self.failures,
             is_left_behind: false,
-            tmp_files: self.tmp_files.clone(),
+            file_changes: self.file_changes.clone(),
         }
     }
 }
@@ -167,10 +167,10 @@ impl Steps for MemorySteps {
         Ok(StepState::Open { earlier_tries })
     }
 
-    async fn finish(&self, name: &str, value: Vec<u8>, tmp_files: Option<String>) -> Result<(), StepError> {
+    async fn finish(&self, name: &str, value: Vec<u8>, file_changes: Option<String>) -> Result<(), StepError> {
         let mut state = self.0.lock();
         state.finish(name, value)?;
-        state.find_or_add(name)?.tmp_files = tmp_files;
+        state.find_or_add(name)?.file_changes = file_changes;
         Ok(())
     }
 

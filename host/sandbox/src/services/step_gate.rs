@@ -72,9 +72,9 @@ impl StepGate {
         self.try_begin(step, standing).await.map_err(|error| self.refusal(error, "step", step.name))
     }
 
-    /// Stores `value` as the result of the open step `name`, with what it has changed in `/tmp`.
-    pub async fn finish(&mut self, name: &str, value: Vec<u8>, tmp_files: Option<String>) -> Result<(), Refusal> {
-        self.try_finish(name, value, tmp_files).await.map_err(|error| self.refusal(error, "step", name))
+    /// Stores `value` as the result of the open step `name`, with its changes to files.
+    pub async fn finish(&mut self, name: &str, value: Vec<u8>, file_changes: Option<String>) -> Result<(), Refusal> {
+        self.try_finish(name, value, file_changes).await.map_err(|error| self.refusal(error, "step", name))
     }
 
     /// Stores that a try of the open step `name` has failed. If the failure is final, returns it as it was stored.
@@ -103,9 +103,9 @@ impl StepGate {
         self.replay().await.and_then(|replay| replay.complete()).map_err(StepError::of_job)
     }
 
-    /// Returns what the step `name` changed in `/tmp` in an earlier attempt.
-    pub(crate) fn tmp_files(&self, name: &str) -> Option<String> {
-        self.replay.as_ref()?.find(name)?.tmp_files.clone()
+    /// Returns the changes to files that the step `name` made in an earlier attempt.
+    pub(crate) fn file_changes(&self, name: &str) -> Option<String> {
+        self.replay.as_ref()?.find(name)?.file_changes.clone()
     }
 
     /// Returns whether the attempt has reached any step or wait.
@@ -178,12 +178,12 @@ impl StepGate {
         Ok(state)
     }
 
-    async fn try_finish(&mut self, name: &str, value: Vec<u8>, tmp_files: Option<String>) -> Result<(), StepError> {
+    async fn try_finish(&mut self, name: &str, value: Vec<u8>, file_changes: Option<String>) -> Result<(), StepError> {
         self.check_open(name)?;
         StepLimits::check_value(&value)?;
         self.check_text("value", &value)?;
         self.replay().await?.finish(name)?;
-        self.steps.finish(name, value, tmp_files).await?;
+        self.steps.finish(name, value, file_changes).await?;
         self.pace.note_end();
         self.names.insert(name.to_owned(), Usage::Settled);
         Ok(())

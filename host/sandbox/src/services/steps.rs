@@ -367,8 +367,8 @@ pub struct RecordedStep {
     pub was_interrupted: bool,
     /// Whether the step was interrupted after the handler had gone on to other steps or waits, as it does after a race.
     pub is_left_behind: bool,
-    /// What the step has changed in `/tmp`, in the sandbox's own format.
-    pub tmp_files: Option<String>,
+    /// The step's changes to files that don't outlast an attempt, in the sandbox's own format.
+    pub file_changes: Option<String>,
 }
 
 /// Stores the steps of one job. The caller has already validated the names, and checked the [replay](crate::Replay).
@@ -389,12 +389,12 @@ pub trait Steps: Send + Sync {
     /// Fails if the job has too many steps, or the lease is lost.
     async fn begin(&self, name: &str, parent: Option<&str>) -> Result<StepState, StepError>;
 
-    /// Durably stores the value of an open step, and what it has changed in `/tmp`.
+    /// Durably stores the value of an open step, and its [changes to files](RecordedStep::file_changes).
     ///
     /// # Errors
     ///
     /// Fails if all values together are too large, or the lease is lost.
-    async fn finish(&self, name: &str, value: Vec<u8>, tmp_files: Option<String>) -> Result<(), StepError>;
+    async fn finish(&self, name: &str, value: Vec<u8>, file_changes: Option<String>) -> Result<(), StepError>;
 
     /// Durably stores that a try of an open step has failed, and returns whether the failure is final. `tries` is how
     /// many tries may fail, and defaults to the job's maximum number of attempts.

@@ -135,7 +135,7 @@ impl Steps for JobSteps {
         let records: Vec<_> = stored.iter().map(|step| step.record.clone()).collect();
         let mut steps = recorded(&records, None);
         for (step, stored) in steps.iter_mut().zip(&stored) {
-            step.tmp_files.clone_from(&stored.tmp_files);
+            step.file_changes.clone_from(&stored.file_changes);
         }
         self.has_other_version.store(stored.iter().any(|step| step.record.digest != self.digest), Ordering::Relaxed);
         *self.cache.lock().await = StepCache::load(stored);
@@ -161,7 +161,7 @@ impl Steps for JobSteps {
         Ok(StepState::Open { earlier_tries })
     }
 
-    async fn finish(&self, name: &str, value: Vec<u8>, tmp_files: Option<String>) -> Result<(), StepError> {
+    async fn finish(&self, name: &str, value: Vec<u8>, file_changes: Option<String>) -> Result<(), StepError> {
         let mut cache = self.cache.lock().await;
         if value.len() > cache.room() {
             return Err(StepError::TotalTooLarge);
@@ -182,7 +182,7 @@ impl Steps for JobSteps {
                 lease,
                 name,
                 value: value.clone(),
-                tmp_files: tmp_files.clone(),
+                file_changes: file_changes.clone(),
                 follow_ups: follow_ups.clone(),
                 holders: holders.clone(),
             };

@@ -218,7 +218,7 @@ impl ExternalWorkers {
             lease: lease.clone(),
             name: name.to_owned(),
             value,
-            tmp_files: None,
+            file_changes: None,
             follow_ups: follow_ups.clone(),
             holders: Vec::new(),
         };

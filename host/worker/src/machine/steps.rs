@@ -184,7 +184,7 @@ pub(crate) fn recorded(steps: &[StepRecord], running: Option<i64>) -> Vec<Record
             turn: step.turn,
             was_interrupted,
             is_left_behind: was_interrupted && race::is_left_behind(steps, step),
-            tmp_files: None,
+            file_changes: None,
         }
     };
     steps.iter().map(convert).collect()

@@ -142,6 +142,37 @@ def handle(kind, ctx):
 }
 
 #[test]
+fn a_replay_brings_back_only_what_was_written_outside_steps() {
+    let project = project(DATA);
+    project.script(
+        "a.py",
+        "def handle(payload, ctx):
+    with open(payload['path'], 'w+') as rows:
+        for text in 'ab':
+            if payload['inside']:
+                ctx.step(text, lambda: rows.write(text))
+            else:
+                rows.write(ctx.step(text, lambda: text))
+        ctx.wait_for_signal('go')
+        rows.seek(0)
+        return rows.read()
+",
+    );
+    let _daemon = project.daemon();
+    for (path, inside) in [("/tmp/rows", false), ("/tmp/rows", true), ("/data/rows", false), ("/data/rows", true)] {
+        let id = project.enqueue("a", &json!({ "path": path, "inside": inside }).to_string(), &[]);
+        project.await_wait(&id, "go");
+        project.jobq(&["signal", &id, "go"]);
+        if inside {
+            let job = project.await_status(&id, "dead");
+            assert!(job["error"].to_string().contains(&format!("{path} is lost")), "{job}");
+        } else {
+            assert_eq!(project.await_status(&id, "completed")["result"], json!(r#""ab""#));
+        }
+    }
+}
+
+#[test]
 fn the_exit_hooks_of_a_library_run_when_a_reused_instance_ends() {
     let project = project(&format!("{DATA}\nreuse = true\nmax_attempts = 2"));
     project.script(

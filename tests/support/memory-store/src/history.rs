@@ -41,7 +41,7 @@ pub(crate) struct Step {
     pub(crate) value: Option<Vec<u8>>,
     /// The step's error in the form in which later attempts get it.
     pub(crate) details: Option<String>,
-    pub(crate) tmp_files: Option<String>,
+    pub(crate) file_changes: Option<String>,
     /// The jobs that the step waits for.
     pub(crate) awaited: Option<BTreeSet<Id>>,
     /// The holder of the key of each job that the step enqueued in vain.

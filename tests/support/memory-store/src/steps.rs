@@ -96,7 +96,7 @@ impl Step {
             record,
             value: None,
             details: None,
-            tmp_files: None,
+            file_changes: None,
             awaited: None,
             aliases: BTreeMap::new(),
             created: BTreeSet::new(),
@@ -127,7 +127,7 @@ impl Step {
             record: self.record.clone(),
             value: self.value.clone(),
             details: self.details.clone(),
-            tmp_files: self.tmp_files.clone(),
+            file_changes: self.file_changes.clone(),
         }
     }
 }
@@ -223,7 +223,7 @@ impl Table {
     ///
     /// Returns [`StoreError::Refused`] if a follow-up is refused, and leaves the table unchanged.
     pub fn finish_step(&mut self, finish: StepFinish, now: Timestamp) -> Result<StepWrite, StoreError> {
-        let StepFinish { lease, name, value, tmp_files, mut follow_ups, holders } = finish;
+        let StepFinish { lease, name, value, file_changes, mut follow_ups, holders } = finish;
         let mut aliases = BTreeMap::new();
         let mut created = BTreeSet::new();
         let Some(row) = self.held(&lease) else { return Ok(StepWrite::LeaseLost) };
@@ -249,7 +249,7 @@ impl Table {
             written = StepWrite::Done;
             if step.record.is_open() {
                 step.finish(value, turn, now);
-                step.tmp_files = tmp_files;
+                step.file_changes = file_changes;
                 step.aliases = aliases;
                 step.created = created;
             }

@@ -193,11 +193,11 @@ impl Steps for Collector {
         Ok(state)
     }
 
-    async fn finish(&self, name: &str, value: Vec<u8>, tmp_files: Option<String>) -> Result<(), StepError> {
+    async fn finish(&self, name: &str, value: Vec<u8>, file_changes: Option<String>) -> Result<(), StepError> {
         let jobs = self.uncommitted.lock().of_step(name)?;
         self.crash_at(Crash::AfterEffect(name.to_owned())).await;
 
-        self.job.steps.finish(name, value, tmp_files).await?;
+        self.job.steps.finish(name, value, file_changes).await?;
         self.job.children.lock().extend(jobs.iter().map(|job| job.id.clone()));
         self.save()?;
         self.uncommitted.lock().finished(name, &jobs);

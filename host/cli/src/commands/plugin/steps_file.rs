@@ -65,9 +65,9 @@ struct Step {
     /// When a sleep ends, in milliseconds since the Unix epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     wake_up_ms: Option<u64>,
-    /// What the step has changed in `/tmp`.
+    /// The step's changes to files that don't outlast an attempt.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    tmp_files: Option<String>,
+    file_changes: Option<String>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -95,10 +95,10 @@ mod hexadecimal {
 
 impl From<MemoryStep> for Step {
     fn from(
-        MemoryStep { name, parent, is_wait, begun, failures, value, failure, turn, wake_up_ms, tmp_files }: MemoryStep,
+        MemoryStep { name, parent, is_wait, begun, failures, value, failure, turn, wake_up_ms, file_changes }: MemoryStep,
     ) -> Self {
         let mut step =
-            Self { name, parent, is_wait, begun, failures, failure, turn, wake_up_ms, tmp_files, ..Self::default() };
+            Self { name, parent, is_wait, begun, failures, failure, turn, wake_up_ms, file_changes, ..Self::default() };
         if let Some(value) = value {
             step.store(value);
         }
@@ -118,7 +118,7 @@ impl From<&Step> for MemoryStep {
             failure: step.failure.clone(),
             turn: step.turn,
             wake_up_ms: step.wake_up_ms,
-            tmp_files: step.tmp_files.clone(),
+            file_changes: step.file_changes.clone(),
         }
     }
 }

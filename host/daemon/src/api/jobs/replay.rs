@@ -34,8 +34,8 @@ pub struct ReplayedStep {
     value_base64: Option<String>,
     /// Its error; `null` unless it has failed, and a retry wouldn't run it again.
     failure: Option<ReplayedFailure>,
-    /// What it has changed in `/tmp`, in the sandbox's own format; `null` if nothing.
-    tmp_files: Option<String>,
+    /// Its changes to files that don't outlast an attempt, in the sandbox's own format; `null` if none.
+    file_changes: Option<String>,
 }
 
 /// The final error of a step.
@@ -62,7 +62,7 @@ impl ReplayedStep {
             begun: record.begun,
             failures: record.failures,
             turn: record.turn,
-            tmp_files: stored.tmp_files.clone(),
+            file_changes: stored.file_changes.clone(),
             ..MemoryStep::default()
         };
         match step_outcome(stored) {
@@ -82,7 +82,7 @@ impl ReplayedStep {
             turn: step.turn,
             value_base64: step.value.map(|value| STANDARD.encode(value)),
             failure: step.failure.map(failure),
-            tmp_files: step.tmp_files,
+            file_changes: step.file_changes,
         }
     }
 }
@@ -102,7 +102,7 @@ impl TryFrom<ReplayedStep> for MemoryStep {
             failure: step.failure.map(failure),
             turn: step.turn,
             wake_up_ms: None,
-            tmp_files: step.tmp_files,
+            file_changes: step.file_changes,
         })
     }
 }

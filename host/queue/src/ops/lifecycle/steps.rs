@@ -47,7 +47,7 @@ const BEGIN: Sql = sql!(
 
 /// Stores the value of an open step.
 const FINISH: Sql = sql!(
-    r#"UPDATE "jobs__steps" SET value = $3, tmp_files = $4, finished_at = $now, turn = "#,
+    r#"UPDATE "jobs__steps" SET value = $3, file_changes = $4, finished_at = $now, turn = "#,
     last_turn!(),
     " + 1 WHERE seq = $1 AND name = $2 AND finished_at IS NULL AND waits_for IS NULL"
 );
@@ -114,10 +114,10 @@ macro_rules! select_record {
     };
 }
 
-const LOAD: Sql = sql!(select_record!(), r#", value, details, tmp_files FROM "jobs__steps" WHERE seq = $1"#);
+const LOAD: Sql = sql!(select_record!(), r#", value, details, file_changes FROM "jobs__steps" WHERE seq = $1"#);
 
 const LOAD_NAMED: Sql =
-    sql!(select_record!(), r#", value, details, tmp_files FROM "jobs__steps" WHERE seq = $1 AND name = ANY ($2)"#);
+    sql!(select_record!(), r#", value, details, file_changes FROM "jobs__steps" WHERE seq = $1 AND name = ANY ($2)"#);
 
 /// Finds the job with the id `$1`, but only if its `has_steps` column is set (`$2` is always true). Without that flag,
 /// any steps that are stored under the job's `seq` belong to an earlier job, whose row another program has overwritten.
@@ -211,7 +211,7 @@ pub(crate) async fn finish(tx: &dyn Tx, step: &StepFinish) -> Result<StepWrite> 
 
     let job = step.lease.job;
     let name = AnyText(&step.name);
-    if tx.execute(FINISH, &[&job, &name, &Blob(&step.value), &step.tmp_files]).await? == 0 {
+    if tx.execute(FINISH, &[&job, &name, &Blob(&step.value), &step.file_changes]).await? == 0 {
         return already_ended(tx, job, &step.name).await;
     }
 
@@ -269,7 +269,7 @@ fn read_stored(row: &dyn Row) -> Result<StoredStep> {
         record: read_record(row)?,
         value: row.get("value")?,
         details: row.any_text("details")?,
-        tmp_files: row.get("tmp_files")?,
+        file_changes: row.get("file_changes")?,
     })
 }
 

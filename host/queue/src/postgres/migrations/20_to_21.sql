@@ -30,7 +30,7 @@ AND (
     IS NOT DISTINCT FROM (schedule.type, schedule.payload::text, schedule.cron, schedule.every_ms::text)
   FROM changes WHERE change ->> 'name' = schedule.name ORDER BY released_at DESC, number DESC LIMIT 1);
 
-ALTER TABLE "jobs__steps" ADD COLUMN begun_after bigint, ADD COLUMN tmp_files text;
+ALTER TABLE "jobs__steps" ADD COLUMN begun_after bigint, ADD COLUMN file_changes text;
 
 CREATE TABLE "jobs__aliases" (id text COLLATE "C" PRIMARY KEY, seq bigint NOT NULL);
 

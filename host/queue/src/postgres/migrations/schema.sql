@@ -224,8 +224,8 @@ CREATE TABLE "jobs__steps" (
   parent_step text COLLATE "C",
   -- The turn of the latest outcome when the step first began, or 0. NULL: unknown.
   begun_after bigint,
-  -- A JSON object with the paths that the step has changed in the sandbox's /tmp.
-  tmp_files   text,
+  -- A JSON object with the step's changes to files that don't outlast an attempt.
+  file_changes text,
   PRIMARY KEY (seq, name)
 );
 

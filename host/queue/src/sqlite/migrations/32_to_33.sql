@@ -96,7 +96,7 @@ AND (schedule.type, payload, cron, every_ms) IS (
   FROM changes WHERE change ->> 'name' = schedule.name ORDER BY released_at DESC, number DESC LIMIT 1);
 
 ALTER TABLE "jobs__steps" ADD COLUMN begun_after INTEGER;
-ALTER TABLE "jobs__steps" ADD COLUMN tmp_files TEXT;
+ALTER TABLE "jobs__steps" ADD COLUMN file_changes TEXT;
 
 CREATE TABLE "jobs__aliases" (id TEXT PRIMARY KEY, seq INTEGER NOT NULL) STRICT, WITHOUT ROWID;
 

@@ -285,8 +285,8 @@ CREATE TABLE "jobs__steps" (
   parent_step TEXT,
   -- The turn of the latest outcome when the step first began, or 0. NULL: unknown.
   begun_after INTEGER,
-  -- A JSON object with the paths that the step has changed in the sandbox's /tmp.
-  tmp_files   TEXT,
+  -- A JSON object with the step's changes to files that don't outlast an attempt.
+  file_changes TEXT,
   PRIMARY KEY (seq, name)
 ) STRICT, WITHOUT ROWID;
 

@@ -361,7 +361,7 @@ impl Run {
                         lease,
                         name,
                         value,
-                        tmp_files: None,
+                        file_changes: None,
                         follow_ups: jobs.clone(),
                         holders: Vec::new(),
                     };

@@ -22,7 +22,7 @@ async fn follow_ups_link_to_the_job_that_added_them() {
     let lease = parent.lease.clone();
     let name = "a".to_owned();
     let step =
-        StepFinish { lease, name, value: Vec::new(), tmp_files: None, follow_ups: vec![early], holders: Vec::new() };
+        StepFinish { lease, name, value: Vec::new(), file_changes: None, follow_ups: vec![early], holders: Vec::new() };
     queue.store.finish_step(WriteContext::local(), step).await.unwrap();
     let replacement = NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, ..keyed("taken") };
     queue.store.complete(receipt(&parent), "1".into(), vec![late, replacement]).await.unwrap();

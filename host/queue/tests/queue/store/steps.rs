@@ -22,7 +22,7 @@ pub(super) fn finished(claimed: &Claimed, name: &str, value: &[u8]) -> StepFinis
         lease: claimed.lease.clone(),
         name: name.to_owned(),
         value: value.to_vec(),
-        tmp_files: None,
+        file_changes: None,
         follow_ups: Vec::new(),
         holders: Vec::new(),
     }

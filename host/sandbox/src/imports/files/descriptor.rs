@@ -136,13 +136,16 @@ impl Files<'_> {
         Ok(Some(size))
     }
 
-    /// Records a file of `size` bytes that has been opened at `path` in `dir`, and locks it if it may be a database.
-    async fn note_file(&mut self, dir: u32, path: &str, fd: &Fd, size: u64, how: OpenFlags) -> FsResult<()> {
+    /// Records a file of `size` bytes that has been opened at `name` in `dir`, and locks it if it may be a database.
+    async fn note_file(&mut self, dir: u32, name: &str, fd: &Fd, size: u64, how: OpenFlags) -> FsResult<()> {
         let Descriptor::File(file) = self.inner.table.get(fd)? else { return Ok(()) };
-        let Some(path) = self.gate.dir(dir).map(|dir| dir.show(&self.denials.shown(path))) else { return Ok(()) };
+        let Some(path) = self.gate.dir(dir).map(|dir| dir.show(&self.denials.shown(name))) else { return Ok(()) };
         if self.gate.is_in_tmp(dir) {
             self.gate.opened_tmp_file(fd.rep(), Arc::clone(&file.file), path);
             return Ok(());
+        }
+        if how.contains(OpenFlags::TRUNCATE) && !self.gate.tmp_history.is_in_step() {
+            self.gate.emptied.add(path.clone(), (dir, name.to_owned()));
         }
         let written = file.open_mode.contains(OpenMode::WRITE).then(|| path.clone());
         let may_be_database = !how.intersects(OpenFlags::TRUNCATE | OpenFlags::EXCLUSIVE);

@@ -14,6 +14,7 @@ use wasmtime_wasi::filesystem::{Dir, OpenMode};
 use super::append::Appending;
 use super::builtin::Builtin;
 use super::database_lock::{DatabaseLock, DatabaseLocks};
+use super::emptied::EmptiedFiles;
 use super::inode::Inode;
 use super::open_dir::OpenDir;
 use super::position::{Direction, LastStream, Place, Position};
@@ -64,6 +65,7 @@ pub(crate) struct FileGate {
     /// The attempt's `/tmp`, or `None` until the guest uses it.
     tmp: Option<TmpDir>,
     pub(crate) tmp_history: TmpHistory,
+    pub(crate) emptied: EmptiedFiles,
     pub(super) locks: DatabaseLocks,
 }
 
@@ -99,6 +101,7 @@ impl FileGate {
             readers: Arc::default(),
             tmp: None,
             tmp_history: TmpHistory::default(),
+            emptied: EmptiedFiles::default(),
             locks: DatabaseLocks::default(),
         }
     }
@@ -106,6 +109,7 @@ impl FileGate {
     /// Gives the next attempt of the instance its own `max_write`.
     pub(crate) fn start_attempt(&mut self) {
         self.tmp_history = TmpHistory::default();
+        self.emptied = EmptiedFiles::default();
         if let Some(budget) = &self.budget {
             budget.refill();
         }

@@ -4,6 +4,7 @@ mod append;
 pub(crate) mod builtin;
 mod database_lock;
 pub(crate) mod descriptor;
+mod emptied;
 pub(crate) mod gate;
 pub(crate) mod inode;
 pub(super) mod listing;

@@ -39,7 +39,7 @@ pub(super) struct Snapshot {
     pub(super) open: BTreeMap<u64, Stamp>,
 }
 
-/// What is stored with a step.
+/// What a step has done to `/tmp`.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Stored {
     changes: Changes,
@@ -74,6 +74,10 @@ impl TmpHistory {
     /// files, they are taken for leftovers.
     pub(crate) const fn may_be_needed(&self) -> bool {
         self.has_live_file && self.first_lost.is_none()
+    }
+
+    pub(super) fn is_in_step(&self) -> bool {
+        !self.running.is_empty()
     }
 
     /// Returns the record of a file that has just been opened, unless a step is running.

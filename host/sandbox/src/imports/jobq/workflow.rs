@@ -19,7 +19,10 @@ impl wit::Host for Host {
         let state = self.attempt.steps.begin(step, standing).await?;
         if let StepState::Open { .. } = state {
             self.files().begin_step(&name).await;
-        } else if let Some(changes) = self.attempt.steps.tmp_files(&name) {
+            return Ok(state.into());
+        }
+        self.files.emptied.note_outcome();
+        if let Some(changes) = self.attempt.steps.file_changes(&name) {
             self.files().replay_step(&name, &changes).await?;
         }
         Ok(state.into())
@@ -27,8 +30,8 @@ impl wit::Host for Host {
 
     async fn finish(&mut self, name: String, value: Vec<u8>) -> wasmtime::Result<()> {
         let output = Arc::clone(&self.attempt.output);
-        let tmp_files = self.files().finish_step(&name, output.secrets()).await;
-        Ok(self.attempt.steps.finish(&name, value, tmp_files).await?)
+        let file_changes = self.files().finish_step(&name, output.secrets()).await;
+        Ok(self.attempt.steps.finish(&name, value, file_changes).await?)
     }
 
     async fn fail(
@@ -88,7 +91,10 @@ impl wit::Host for Host {
     async fn poll_waits(&mut self, waits: Vec<wit::Wait>) -> wasmtime::Result<wit::Polled> {
         let waits: Vec<Wait> = waits.into_iter().map(Wait::from).collect();
         Ok(match self.attempt.steps.wait(&waits, WaitMode::Poll).await? {
-            Waited::Done(first) => wit::Polled::Over(first.into()),
+            Waited::Done(first) => {
+                self.files.emptied.note_outcome();
+                wit::Polled::Over(first.into())
+            }
             Waited::Suspend(delay) => wit::Polled::Pending(super::millis(delay)),
         })
     }

@@ -101,7 +101,7 @@ impl World<'_> {
                     lease: lease.clone(),
                     name,
                     value,
-                    tmp_files: None,
+                    file_changes: None,
                     follow_ups: Vec::new(),
                     holders: Vec::new(),
                 };
