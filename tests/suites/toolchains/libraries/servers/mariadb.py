@@ -35,7 +35,8 @@ def serve(authority: trustme.CA) -> Iterator[int]:
         authority.issue_cert("localhost", "127.0.0.1").private_key_and_cert_chain_pem.write_to_path(pem)
 
         common = ["--no-defaults", f"--datadir={directory}/data", f"--user={getpass.getuser()}"]
-        common += ["--innodb-log-file-size=4M"]
+        # A server that starts deletes every temporary table in its `tmpdir`, even those of other servers.
+        common += ["--innodb-log-file-size=4M", f"--tmpdir={directory}"]
         install = [program("mariadb-install-db"), *common, "--skip-test-db"]
         subprocess.run(install, check=True, stdout=subprocess.DEVNULL)
 
