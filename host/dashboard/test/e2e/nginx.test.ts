@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -16,7 +16,11 @@ function documented(language: string): string {
   return guide.split('## Behind nginx')[1]!.split(`\`\`\`${language}\n`)[1]!.split('```')[0]!;
 }
 
+// Started as root, nginx would run its workers as another user, whom a daemon without tokens refuses.
+const USER = process.getuid?.() === 0 ? 'user root;' : '';
+
 const configuration = (port: number, daemon: Daemon) => `
+${USER}
 daemon off;
 pid nginx.pid;
 events {}
@@ -34,8 +38,6 @@ const test = base.extend<{ site: { url: string; daemon: Daemon } }>({
     const daemon = await start({ settings: documented('toml').replace('[server]', '') });
     const port = await reservePort();
     const directory = mkdtempSync(join(tmpdir(), 'jobq-nginx-'));
-    // Started as root, nginx runs its workers as another user.
-    chmodSync(directory, 0o755);
     writeFileSync(join(directory, 'nginx.conf'), configuration(port, daemon));
     const nginx = spawn('nginx', ['-p', directory, '-c', 'nginx.conf', '-e', 'error.log'], { stdio: 'inherit' });
     await once(nginx, 'spawn');

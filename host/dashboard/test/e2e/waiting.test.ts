@@ -43,6 +43,9 @@ test('a duplicate and a refused signal are reported', async ({ page, start }) =>
   await daemon.post('/v1/signals', { id, name: 'approved' });
   await confirm(page, 'Send signal');
   await expect(page.getByRole('alert')).toContainText('has already received the signal approved');
+  await page.getByRole('textbox', { name: 'Value' }).fill('"no"');
+  await confirm(page, 'Send signal');
+  await expect(page.getByRole('alert')).toContainText('with another value');
   await daemon.post(`/v1/jobs/${id}/cancel`, {});
   await confirm(page, 'Send signal');
   await expect(page.getByRole('alert')).toContainText('cancelled');
